@@ -4,7 +4,6 @@ import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
 import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.ReplicationNetwork;
 import io.millrace.broker.config.BrokerSettings;
@@ -16,27 +15,22 @@ import io.millrace.broker.listener.net.ClientListener;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionLimits;
-import io.millrace.broker.listener.stream.NativeApiHandler;
-import io.millrace.broker.listener.stream.NativeProtocolServer;
+import io.millrace.broker.listener.stream.NativeProtocol;
 import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.ClientPortMeters;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.partition.raft.transport.PeerConnections;
-import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import java.io.Closeable;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** The listeners that the broker runs itself. Akka manages all other ports. */
-record BrokerListeners(
-        PeerConnections peers, ClientListener clients, NativeProtocolServer nativeServer, ConnectionLimits limits)
-        implements Closeable {
+record BrokerListeners(PeerConnections peers, ClientListener clients, ConnectionLimits limits) implements Closeable {
     /** How long requests in flight may continue after the client port is closed. */
     private static final Duration DRAIN = Duration.ofSeconds(3);
 
@@ -44,7 +38,7 @@ record BrokerListeners(
     private static final Duration DRAIN_REMOVED = Duration.ofMillis(100);
 
     /**
-     * Opens the listeners for peers and native clients.
+     * Opens the replication port. The client port is opened by {@link #serveClients}.
      *
      * @throws StartupException if a port is unavailable
      */
@@ -52,23 +46,15 @@ record BrokerListeners(
         ConnectionLimits limits =
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
         PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits::admitReplication);
-        try {
-            return new BrokerListeners(
-                    peers,
-                    new ClientListener(limits.clients()),
-                    NativeProtocolServer.open(settings, limits::admitNativeClient),
-                    limits);
-        } catch (StartupException e) {
-            peers.close();
-            throw e;
-        }
+        return new BrokerListeners(peers, new ClientListener(limits.clients()), limits);
     }
 
     /** Opens the client port. A graceful shutdown closes it and drains the requests in flight. */
     CompletionStage<InetSocketAddress> serveClients(
             ActorSystem<?> system, LiveSettings live, Apis apis, Readiness readiness, ClientPortMeters meters) {
-        List<ClientProtocol> protocols =
-                List.of(new GrpcServer(system, live, apis, readiness::isReady, serveNative(system, live, apis)));
+        List<ClientProtocol> protocols = List.of(
+                new GrpcServer(system, live, apis, readiness::isReady),
+                new NativeProtocol(apis, live.get(), system.executionContext()));
         registerMeters(meters, protocols);
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
@@ -94,37 +80,9 @@ record BrokerListeners(
         }
     }
 
-    /** Starts the native protocol on its own port. */
-    private GetNativeEndpointResponse serveNative(ActorSystem<?> system, LiveSettings live, Apis apis) {
-        BrokerSettings settings = live.get();
-        RequestMemoryPool memory = new RequestMemoryPool(
-                () -> live.get().clientListener().connectionBytesMax(),
-                () -> live.get().clientListener().pendingBytesMax());
-        nativeServer.serve(
-                new NativeApiHandler(apis, memory, settings.requestBytesMax()),
-                system.executionContext(),
-                settings.clientListener().inFlightRequestsMax());
-        CoordinatedShutdown.get(system)
-                .addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-native", () -> nativeServer
-                        .stop()
-                        .completeOnTimeout(
-                                null,
-                                (ClusterRemoval.isShutdownReason(system) ? DRAIN_REMOVED : DRAIN).toMillis(),
-                                TimeUnit.MILLISECONDS)
-                        .thenApply(ended -> {
-                            nativeServer.close();
-                            return Done.getInstance();
-                        }));
-        return GetNativeEndpointResponse.newBuilder()
-                .setPort(settings.clientListener().nativePortForClients(nativeServer.port()))
-                .setIdentity(nativeServer.identity())
-                .build();
-    }
-
     @Override
     public void close() {
         peers.close();
         clients.close();
-        nativeServer.close();
     }
 }

@@ -22,7 +22,6 @@ import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.GetMetadataRequest;
-import io.millrace.protocol.v1.GetNativeEndpointRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
@@ -260,12 +259,9 @@ class BrokerLifecycleTest {
             var listed = ClusterServiceGrpc.newBlockingStub(broker.channel())
                     .getMetadata(GetMetadataRequest.getDefaultInstance())
                     .getBrokers(0);
-            var nativeEndpoint = MessageServiceGrpc.newBlockingStub(broker.channel())
-                    .getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
 
             assertThat(listed.getPort()).isEqualTo(1);
             assertThat(listed.getHttpPort()).isEqualTo(2);
-            assertThat(nativeEndpoint.getPort()).isZero();
         }
     }
 

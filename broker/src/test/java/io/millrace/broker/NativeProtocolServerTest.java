@@ -11,6 +11,7 @@ import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.NativeHandshakeResponse;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
@@ -18,7 +19,9 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
@@ -174,6 +177,9 @@ class NativeProtocolServerTest extends SingleBrokerTestBase {
             {-1, -1, -1, -1},
             {0, 0, 0, 3, 'n', 'o', 'n'},
             {0, 0, 0, 0},
+            {'M', 'L', 'R', 'C', -1, -1, -1, -1},
+            {'M', 'L', 'R', 'C', 0, 0, 0, 3, 'n', 'o', 'n'},
+            {'M', 'L', 'R', 'C', 0, 0, 0, 0},
         };
         for (byte[] bytes : garbage) {
             try (RawNativeConnection connection = new RawNativeConnection(broker)) {
@@ -189,30 +195,42 @@ class NativeProtocolServerTest extends SingleBrokerTestBase {
         }
     }
 
+    /** Together, the connections declare 156 MiB, which is more than any memory limit of the broker. */
     @Test
-    void requestReservesMemoryFromFirstByteUntilDisconnect(@TempDir Path other) throws Exception {
-        Map<String, String> limits =
-                Map.of("millrace.client.pending-bytes", "2 MiB", "millrace.client.connection-bytes", "2 MiB");
-        try (TestBroker small = TestBroker.start(other, limits);
-                RawNativeConnection connection = RawNativeConnection.open(small, "ProduceStream")) {
-            ProduceStreamRequest request = produce(5, batches("none", batch("x".repeat(MIB))));
-            try (RawNativeConnection slow = RawNativeConnection.open(small, "ProduceStream")) {
-                slow.sendRaw(new byte[] {0, 0x18, 0, 0, 1}); // the first byte of a 1.5 MiB frame
-                ErrorReason reason;
-                do {
-                    connection.send(request);
-                    ProduceStreamResponse response = receiveResponse(connection);
-                    assertThat(response.getCorrelationId()).isEqualTo(5);
-                    reason = response.getError().getReason();
-                } while (reason == ErrorReason.UNKNOWN_TOPIC); // until the slow client's byte has arrived
-                assertThat(reason).isEqualTo(ErrorReason.OVERLOADED);
+    void lengthPrefixesWithoutBodiesDoNotAffectProducers() throws Exception {
+        String topic = newTopic(1);
+        List<RawNativeConnection> stalled = new ArrayList<>();
+        try {
+            for (int i = 0; i < 78; i++) {
+                stalled.add(RawNativeConnection.open(broker, "ProduceStream"));
+                stalled.get(i).sendRaw(new byte[] {0, 0x20, 0, 0});
             }
-            ErrorReason reason;
-            do {
-                connection.send(request);
-                reason = receiveResponse(connection).getError().getReason();
-            } while (reason == ErrorReason.OVERLOADED); // until the broker has noticed the disconnect
-            assertThat(reason).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
+            try (RawNativeConnection producer = RawNativeConnection.open(broker, "ProduceStream")) {
+                for (int i = 0; i < 3; i++) {
+                    producer.send(produce(i, batches(topic, batch("x".repeat(MIB / 2)))));
+                    ProduceStreamResponse response = receiveResponse(producer);
+                    assertThat(response.hasResponse()).as(response.toString()).isTrue();
+                }
+            }
+        } finally {
+            for (RawNativeConnection connection : stalled) {
+                connection.close();
+            }
+        }
+    }
+
+    @Test
+    void handshakeForAnotherClusterIsRejected() throws Exception {
+        newTopic(1); // after this, the broker has a cluster id
+        try (RawNativeConnection stranger = new RawNativeConnection(broker);
+                RawNativeConnection member = new RawNativeConnection(broker)) {
+            NativeHandshakeResponse rejected = stranger.handshake("ProduceStream", "another");
+            assertThat(rejected.getError().getReason()).isEqualTo(ErrorReason.INCONSISTENT_CLUSTER_ID);
+            assertThat(stranger.awaitClose()).isTrue();
+            assertThat(rejected.getClusterId()).isNotEmpty();
+            assertThat(member.handshake("ProduceStream", rejected.getClusterId())
+                            .hasError())
+                    .isFalse();
         }
     }
 

@@ -2,9 +2,8 @@ package io.millrace.broker;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
-import io.millrace.protocol.v1.GetNativeEndpointRequest;
-import io.millrace.protocol.v1.GetNativeEndpointResponse;
-import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.NativeHandshakeRequest;
+import io.millrace.protocol.v1.NativeHandshakeResponse;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -12,30 +11,41 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 
-/** A native protocol connection on a plain socket, as specified in {@code messages.proto}. */
+/** A native protocol connection on a plain socket, as specified in {@code native.proto}. */
 final class RawNativeConnection implements AutoCloseable {
-    private final String identity;
     private final Socket socket;
     private final DataInputStream in;
     private final DataOutputStream out;
 
     /** Connects without sending the handshake. */
     RawNativeConnection(TestBroker broker) throws IOException {
-        GetNativeEndpointResponse endpoint = MessageServiceGrpc.newBlockingStub(broker.channel())
-                .getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
-        identity = endpoint.getIdentity();
-        socket = new Socket(InetAddress.getLoopbackAddress(), endpoint.getPort());
+        socket = new Socket(
+                InetAddress.getLoopbackAddress(),
+                broker.settings().clientListener().address().port());
         in = new DataInputStream(socket.getInputStream());
         out = new DataOutputStream(socket.getOutputStream());
     }
 
     static RawNativeConnection open(TestBroker broker, String method) throws IOException {
-        RawNativeConnection endpoint = new RawNativeConnection(broker);
-        endpoint.send(method.getBytes(StandardCharsets.UTF_8));
-        if (!new String(endpoint.receive(), StandardCharsets.UTF_8).equals(endpoint.identity)) {
-            throw new IOException("unexpected broker identity");
+        RawNativeConnection connection = new RawNativeConnection(broker);
+        NativeHandshakeResponse response = connection.handshake(method, "");
+        if (response.hasError()) {
+            throw new IOException("the broker rejected the handshake: " + response);
         }
-        return endpoint;
+        return connection;
+    }
+
+    NativeHandshakeResponse handshake(String method, String clusterId) throws IOException {
+        out.writeBytes("MLRC");
+        send(NativeHandshakeRequest.newBuilder()
+                .setVersion(1)
+                .setMethod(method)
+                .setClusterId(clusterId)
+                .build());
+        if (!new String(in.readNBytes(4), StandardCharsets.US_ASCII).equals("MLRC")) {
+            throw new IOException("the broker did not respond with the magic");
+        }
+        return receive(NativeHandshakeResponse.parser());
     }
 
     void send(MessageLite message) throws IOException {

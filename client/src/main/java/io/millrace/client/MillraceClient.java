@@ -73,6 +73,7 @@ public final class MillraceClient implements AutoCloseable {
     MillraceClient(
             ClientSettings settings,
             Function<HostPort, ManagedChannel> channels,
+            ClusterIdPin pin,
             Executor executor,
             Timers timers,
             RandomGenerator random,
@@ -80,7 +81,7 @@ public final class MillraceClient implements AutoCloseable {
         this.settings = settings;
         this.timers = timers;
         this.random = random;
-        this.connections = new ConnectionPool(channels, settings.transport(), executor, timers, random.nextInt());
+        this.connections = new ConnectionPool(channels, settings.transport(), pin, executor, timers, random.nextInt());
         this.caller = new RetryingCaller(settings, connections, timers, random);
         this.onClose = onClose;
     }
@@ -407,6 +408,7 @@ public final class MillraceClient implements AutoCloseable {
             return new MillraceClient(
                     settings,
                     address -> open(address, executor, pin),
+                    pin,
                     executor,
                     timers,
                     // Random is thread-safe, unlike most other generators.

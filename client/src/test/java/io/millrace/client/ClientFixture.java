@@ -6,6 +6,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
 import io.millrace.client.common.Transport;
 import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.util.ClientThreads;
 import java.time.Duration;
@@ -63,6 +64,7 @@ public final class ClientFixture implements AutoCloseable {
                             .usePlaintext()
                             .build();
                 },
+                new ClusterIdPin(""),
                 threads,
                 timers,
                 new Random(1),

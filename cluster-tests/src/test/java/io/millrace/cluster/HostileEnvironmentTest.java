@@ -41,13 +41,13 @@ class HostileEnvironmentTest {
     /** All of these checks share one process, to save time. */
     @Test
     void brokerWorksWithFewDescriptorsLittleMemoryNoLocaleAndNoTempDir() throws Exception {
-        int[] ports = ProcessCluster.freePorts(3);
+        int[] ports = ProcessCluster.freePorts(2);
         String settings =
                 """
-                millrace { data-dir = "%s/données", client.native-port = %d }
+                millrace { data-dir = "%s/données" }
                 millrace.cluster { port = %d, replication-port = %d }
                 """
-                        .formatted(directory, ports[0], ports[1], ports[2]);
+                        .formatted(directory, ports[0], ports[1]);
         String noTemporaryDirectory = "-Djava.io.tmpdir=/dev/null/tmp";
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> settings);
                 MillraceClient client = cluster.client()) {
@@ -61,11 +61,14 @@ class HostileEnvironmentTest {
             everyCodecWorksInTheBroker(cluster, client);
             missingCodecIsNotReportedAsCorruption(cluster, noTemporaryDirectory);
             Map<String, Integer> listeners = Map.of(
-                    "client.port", portOf(cluster.addresses().get(0)),
-                    "http.port", portOf(cluster.seeds()),
-                    "client.native-port", ports[0],
-                    "cluster.port", ports[1],
-                    "cluster.replication-port", ports[2]);
+                    "client.port",
+                    portOf(cluster.addresses().get(0)),
+                    "http.port",
+                    portOf(cluster.seeds()),
+                    "cluster.port",
+                    ports[0],
+                    "cluster.replication-port",
+                    ports[1]);
             for (Map.Entry<String, Integer> listener : listeners.entrySet()) {
                 survivesIdleConnections(cluster, client, listener.getKey(), listener.getValue());
             }

@@ -52,7 +52,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class EmbeddedCluster implements AutoCloseable {
     private static final int BROKERS_MAX = 5;
-    private static final int PORTS_PER_BROKER = 5;
+    private static final int PORTS_PER_BROKER = 4;
     /** The share of the heap for the caches of all brokers together. The application under test needs memory too. */
     private static final int CACHE_HEAP_PERCENT = 20;
     /** Generous, because test machines are often busy. */
@@ -214,7 +214,6 @@ public final class EmbeddedCluster implements AutoCloseable {
             managed.put("millrace.client.port", Integer.toString(ports.get(first + 2)));
             // Ports chosen by the OS could collide with the other reserved ports.
             managed.put("millrace.cluster.replication-port", Integer.toString(ports.get(first + 3)));
-            managed.put("millrace.client.native-port", Integer.toString(ports.get(first + 4)));
             TreeSet<String> conflict = new TreeSet<>(managed.keySet());
             conflict.retainAll(overrides.keySet());
             if (!conflict.isEmpty()) {

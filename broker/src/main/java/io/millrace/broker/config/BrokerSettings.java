@@ -190,8 +190,6 @@ public record BrokerSettings(
      * The settings of the client listeners.
      *
      * @param advertised the address that is published to clients
-     * @param nativePort the port of the native protocol, for producing and fetching without HTTP/2; 0 for any free port
-     * @param advertisedNativePort the port that is mapped to {@code nativePort}; 0 if it is the same
      * @param pendingBytesMax the limit on the total size of requests in flight
      * @param connectionBytesMax the limit on the size of one connection's produce requests in flight
      * @param responseBytesMax the limit on the total size of buffered responses
@@ -199,8 +197,6 @@ public record BrokerSettings(
     public record ClientListener(
             HostPort address,
             HostPort advertised,
-            int nativePort,
-            int advertisedNativePort,
             PortLimits limits,
             Duration requestTimeout,
             Duration requestTimeoutMax,
@@ -209,16 +205,5 @@ public record BrokerSettings(
             long connectionBytesMax,
             long responseBytesMax,
             int pendingRequestsMax,
-            int routers) {
-        /**
-         * Returns the port that clients are to use for native connections, or 0 if they are to use only gRPC. Behind a
-         * port mapping, a port that the system chose is not reachable, and its number may belong to another service.
-         */
-        public int nativePortForClients(int boundNativePort) {
-            if (advertisedNativePort != 0) {
-                return advertisedNativePort;
-            }
-            return nativePort == 0 && advertised.port() != address.port() ? 0 : boundNativePort;
-        }
-    }
+            int routers) {}
 }

@@ -303,17 +303,9 @@ final class SettingsReader {
         check(connectionBytes >= requestBytesMax, "client.connection-bytes", "is less than millrace.max-request-size");
         long responseBytes = bytesBetween("client.response-memory", KIB, 1L << 40);
         check(responseBytes >= requestBytesMax, "client.response-memory", "is less than millrace.max-request-size");
-        int nativePort = intBetween("client.native-port", 0, 65_535);
-        int advertisedNativePort = intBetween("client.advertised-native-port", 0, 65_535);
-        check(
-                advertisedNativePort == 0 || nativePort != 0,
-                "client.advertised-native-port",
-                "is set, but millrace.client.native-port is 0 (any free port): set it to the port that is mapped");
         return new BrokerSettings.ClientListener(
                 address,
                 advertised("client", address),
-                nativePort,
-                advertisedNativePort,
                 clientPortLimits(requestBytesMax),
                 timeout,
                 timeoutMax,

@@ -87,22 +87,6 @@ class AddressSettingsTest {
     }
 
     @Test
-    void nativePortBehindPortMappingIsAdvertisedOnlyIfConfigured() {
-        assertThat(load().clientListener().nativePortForClients(40_000)).isEqualTo(40_000);
-        assertThat(load("client.advertised-port", "1").clientListener().nativePortForClients(40_000))
-                .isZero();
-        assertThat(load("client.advertised-port", "1", "client.native-port", "2")
-                        .clientListener()
-                        .nativePortForClients(2))
-                .isEqualTo(2);
-        assertThat(load("client.native-port", "2", "client.advertised-native-port", "3")
-                        .clientListener()
-                        .nativePortForClients(2))
-                .isEqualTo(3);
-        assertRejected("client.advertised-native-port", "3");
-    }
-
-    @Test
     void replicationPortIsFixed() {
         assertThat(load().cluster().replicationBind()).hasToString("127.0.0.1:2651");
         assertRejected("cluster.replication-port", "0");

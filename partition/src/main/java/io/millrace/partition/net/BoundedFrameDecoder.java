@@ -2,6 +2,7 @@ package io.millrace.partition.net;
 
 import io.millrace.partition.net.FrameRejectedException.Reason;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.net.InetAddress;
@@ -61,6 +62,10 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     private boolean stopped;
     private boolean paused;
     private long pausedAtNanos;
+    /** The bytes that were read but not decoded because of a pause. A copy, so that no pooled buffer is held. */
+    private @Nullable ByteBuf backlog;
+
+    private boolean decodingBacklog;
 
     // The current frame
     private int lengthBytesRead;
@@ -87,8 +92,8 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * Stops reading from the socket, and stops the clock of a partly received frame. Frames in the bytes that were
-     * already read (at most {@link EventLoops#READ_BYTES_MAX}) are still delivered. Idempotent.
+     * Stops reading from the socket and delivering frames, and stops the clock of a partly received frame. Bytes that
+     * were already read (at most {@link EventLoops#READ_BYTES_MAX}) are kept and charged to the pool. Idempotent.
      */
     public void pause() {
         if (!paused) {
@@ -98,13 +103,14 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Reverses {@link #pause}. Idempotent. */
+    /** Reverses {@link #pause}, and delivers the frames in the bytes that were kept. Idempotent. */
     public void resume() {
         if (paused) {
             paused = false;
             deadlineNanos += nowNanos() - pausedAtNanos;
             scheduleTimer();
             context().channel().config().setAutoRead(true);
+            decodeBacklog();
         }
     }
 
@@ -133,13 +139,52 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         ByteBuf in = (ByteBuf) message;
         try {
-            while (in.isReadable() && !stopped && ctx.channel().isOpen()) {
-                if ((lengthBytesRead == Integer.BYTES || readLength(in)) && readBody(in)) {
-                    ctx.fireChannelRead(takeFrame());
-                }
+            if (backlog == null) {
+                decode(in);
+            }
+            if (in.isReadable() && !stopped && ctx.channel().isOpen()) {
+                addToBacklog(in);
             }
         } finally {
             in.release();
+        }
+    }
+
+    private void addToBacklog(ByteBuf in) {
+        if (account().charge(in.readableBytes())) {
+            ByteBuf kept = backlog == null ? Unpooled.EMPTY_BUFFER : backlog;
+            byte[] joined = new byte[kept.capacity() + in.readableBytes()];
+            kept.getBytes(0, joined, 0, kept.capacity());
+            in.readBytes(joined, kept.capacity(), in.readableBytes());
+            backlog = Unpooled.wrappedBuffer(joined).readerIndex(kept.readerIndex());
+        } else {
+            onEvicted();
+        }
+    }
+
+    private void decodeBacklog() {
+        ByteBuf bytes = backlog;
+        if (bytes == null || decodingBacklog) {
+            return;
+        }
+        decodingBacklog = true;
+        try {
+            decode(bytes);
+        } finally {
+            decodingBacklog = false;
+        }
+        if (!bytes.isReadable() && !stopped) {
+            backlog = null;
+            account().release(bytes.capacity());
+        }
+    }
+
+    private void decode(ByteBuf in) {
+        ChannelHandlerContext ctx = context();
+        while (in.isReadable() && !paused && !stopped && ctx.channel().isOpen()) {
+            if ((lengthBytesRead == Integer.BYTES || readLength(in)) && readBody(in)) {
+                ctx.fireChannelRead(takeFrame());
+            }
         }
         if (hasPartialFrame() && !hasDeadline) {
             hasDeadline = true;
@@ -252,6 +297,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
 
     private void stop() {
         stopped = true;
+        backlog = null;
         resetFrame();
         if (account != null) {
             account.close();

@@ -4,11 +4,10 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.japi.function.Function;
+import io.millrace.broker.api.request.ClusterIdCheck;
 import io.millrace.broker.error.ApiError;
-import io.millrace.broker.observability.health.Readiness;
 import io.millrace.protocol.ClusterIdHeader;
 import io.millrace.protocol.v1.ClusterService;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -17,9 +16,6 @@ import java.util.function.Supplier;
 /** The broker's side of {@link ClusterIdHeader}: rejects calls for another cluster and labels the other responses. */
 final class ClusterIdFilter {
     private static final String HEALTH_PATH = "/" + ClusterService.name + "/GetHealth";
-
-    /** The client's value is repeated in the error, which must fit into the trailers. */
-    private static final int ID_LENGTH_MAX = 64;
 
     private final Supplier<Optional<String>> clusterId;
 
@@ -50,17 +46,10 @@ final class ClusterIdFilter {
                 .orElse(response);
     }
 
-    /**
-     * Returns the error for a call, if any. A broker without a cluster rejects calls too, because it might join a
-     * different cluster while a stream is open.
-     */
+    /** Returns the error for a call, if any. A broker without a cluster still reports its health. */
     private static Optional<ApiError> rejection(HttpRequest request, String expected, Optional<String> own) {
-        if (own.isEmpty()) {
-            return request.getUri().path().equals(HEALTH_PATH)
-                    ? Optional.empty()
-                    : Optional.of(new ApiError.BrokerNotReady(List.of(Readiness.Condition.JOINED.missing())));
-        }
-        String shortened = expected.substring(0, Math.min(expected.length(), ID_LENGTH_MAX));
-        return own.filter(id -> !id.equals(expected)).map(id -> new ApiError.InconsistentClusterId(shortened, id));
+        return own.isEmpty() && request.getUri().path().equals(HEALTH_PATH)
+                ? Optional.empty()
+                : ClusterIdCheck.rejection(expected, own);
     }
 }

@@ -19,7 +19,6 @@ import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.ClusterService;
 import io.millrace.protocol.v1.ClusterServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.MessageService;
@@ -59,18 +58,13 @@ public final class GrpcServer implements ClientProtocol {
      *
      * @param ready whether the broker is ready to serve clients
      */
-    public GrpcServer(
-            ActorSystem<?> system,
-            LiveSettings live,
-            Apis apis,
-            BooleanSupplier ready,
-            GetNativeEndpointResponse nativeEndpoint) {
+    public GrpcServer(ActorSystem<?> system, LiveSettings live, Apis apis, BooleanSupplier ready) {
         AliasingSerializer.install();
         var errors = GrpcErrors.handler(apis.errors());
         this.accounts = new CallMemoryRegistry(apis.responseMemory());
         this.clusterIdFilter = new ClusterIdFilter(apis.clusterId());
         this.messages = new MessageGrpcService(
-                apis, accounts, live.get().clientListener().inFlightRequestsMax(), nativeEndpoint);
+                apis, accounts, live.get().clientListener().inFlightRequestsMax());
         this.health = new HealthGrpcService(
                 ready, Set.of(MessageService.name, ClusterService.name, AdminService.name, GroupService.name));
 

@@ -16,8 +16,6 @@ import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
-import io.millrace.protocol.v1.GetNativeEndpointRequest;
-import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.protocol.v1.InitProducerResponse;
 import io.millrace.protocol.v1.ListOffsetsRequest;
@@ -29,7 +27,6 @@ import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.SubscribeRequest;
 import io.millrace.protocol.v1.SubscribeResponse;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link ProduceApi} and {@link FetchApi}. */
@@ -38,17 +35,14 @@ final class MessageGrpcService implements MessageServicePowerApi {
     private final FetchApi fetchApi;
     private final CallMemoryRegistry accounts;
     private final int inFlightRequestsMax;
-    private final GetNativeEndpointResponse nativeEndpoint;
     private final SharedKillSwitch stopping = KillSwitches.shared("streams");
     private final SharedKillSwitch stoppingReads = KillSwitches.shared("subscriptions");
 
-    MessageGrpcService(
-            Apis apis, CallMemoryRegistry accounts, int inFlightRequestsMax, GetNativeEndpointResponse nativeEndpoint) {
+    MessageGrpcService(Apis apis, CallMemoryRegistry accounts, int inFlightRequestsMax) {
         this.produceApi = apis.produce();
         this.fetchApi = apis.fetch();
         this.accounts = accounts;
         this.inFlightRequestsMax = inFlightRequestsMax;
-        this.nativeEndpoint = nativeEndpoint;
     }
 
     /**
@@ -108,12 +102,6 @@ final class MessageGrpcService implements MessageServicePowerApi {
     @Override
     public Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, Metadata metadata) {
         return fetchApi.subscribe(request, reads(metadata)).via(stoppingReads.flow());
-    }
-
-    @Override
-    public CompletionStage<GetNativeEndpointResponse> getNativeEndpoint(
-            GetNativeEndpointRequest request, Metadata metadata) {
-        return CompletableFuture.completedFuture(nativeEndpoint);
     }
 
     @Override

@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The limits on the inbound connections of the broker's five ports.
+ * The limits on the inbound connections of the broker's four ports.
  *
- * <p>Each port gets a fixed share of the process's file descriptor limit, 9/16 for all ports together. Connections
+ * <p>Each port gets a fixed share of the process's file descriptor limit, 7/16 for all ports together. Connections
  * therefore cannot use up the descriptors that logs need, and a flood on one port does not affect the other ports. A
  * connection over the limit is closed right after it is accepted. Thread-safe.
  */
@@ -24,7 +24,6 @@ public final class ConnectionLimits extends Setup {
 
     private final BrokerSettings settings;
     private final ClientConnectionRegistry clients;
-    private final Limit nativeClient;
     private final Limit http;
     private final Limit cluster;
     private final Limit replication;
@@ -38,7 +37,6 @@ public final class ConnectionLimits extends Setup {
         long total = descriptorsMax <= 0 ? Long.MAX_VALUE : descriptorsMax;
         this.settings = settings;
         this.clients = new ClientConnectionRegistry(settings.clientListener().limits(), total / 4);
-        this.nativeClient = new Limit("millrace.client.native-port", total / 8);
         this.http = new Limit("millrace.http.port", total / 16);
         this.cluster = new Limit("millrace.cluster.port", total / 16);
         this.replication = new Limit("millrace.cluster.replication-port", total / 16);
@@ -47,11 +45,6 @@ public final class ConnectionLimits extends Setup {
     /** Returns the connections of the client port, which enforce its share. */
     public ClientConnectionRegistry clients() {
         return clients;
-    }
-
-    /** Counts a new native client connection. Returns false if the caller must close it. */
-    public boolean admitNativeClient(SocketChannel connection) {
-        return nativeClient.admit(connection);
     }
 
     /** Counts a new connection to the replication port. Returns false if the caller must close it. */
@@ -69,7 +62,7 @@ public final class ConnectionLimits extends Setup {
     public List<String> reached() {
         return Stream.concat(
                         Stream.of(clients.limitReached()),
-                        Stream.of(nativeClient, http, cluster, replication).map(Limit::describeIfReached))
+                        Stream.of(http, cluster, replication).map(Limit::describeIfReached))
                 .flatMap(Optional::stream)
                 .toList();
     }

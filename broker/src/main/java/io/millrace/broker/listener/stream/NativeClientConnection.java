@@ -1,251 +1,233 @@
 package io.millrace.broker.listener.stream;
 
-import io.millrace.protocol.net.ChannelHandler;
-import io.millrace.protocol.net.EventLoop;
-import io.millrace.protocol.net.FrameAssembler;
-import io.millrace.protocol.net.FrameHandler;
-import io.millrace.protocol.net.FrameWriter;
+import io.millrace.broker.api.request.ClusterIdCheck;
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.ErrorDescriptions;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.partition.net.BoundedFrameDecoder;
+import io.millrace.partition.net.BoundedFrameDecoder.OversizePolicy;
+import io.millrace.partition.net.BoundedFrameDecoder.OversizedFrame;
+import io.millrace.partition.net.EventLoops;
+import io.millrace.partition.net.FrameRejectedException;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.protocol.NativeHandshake;
+import io.millrace.protocol.v1.NativeHandshakeRequest;
+import io.millrace.protocol.v1.NativeHandshakeResponse;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.socket.DuplexChannel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.SocketChannel;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Executor;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The server side of one native client connection. Unless noted otherwise, methods run on the event loop thread. */
-final class NativeClientConnection implements ChannelHandler, FrameHandler {
-    private static final Logger LOG = LoggerFactory.getLogger(NativeClientConnection.class);
+/**
+ * The server side of one native connection: the handshake, the limit on requests in flight, and the shutdown. Unless
+ * noted otherwise, methods run on the connection's event loop.
+ */
+final class NativeClientConnection extends ChannelInboundHandlerAdapter {
+    private static final RateLimitedLog FAILURES =
+            new RateLimitedLog(LoggerFactory.getLogger(NativeClientConnection.class));
 
-    private static final int METHOD_BYTES_MAX = 100;
-    /** The stall timeout, which matches Akka gRPC's idle timeout. */
-    private static final long STALL_TIMEOUT_MILLIS = 300_000;
-
-    private final SocketChannel channel;
-    private final EventLoop loop;
-    private final SelectionKey key;
+    private final Channel channel;
+    private final ClientConnection connection;
     private final NativeService service;
-    private final Executor executor;
-    private final int requestsMax;
-    private final String identity;
-    private final ByteBuffer incoming;
-    private final Consumer<NativeClientConnection> onClose;
+    private final int inFlightMax;
+    private final long queuedBytesMax;
+    private final BoundedFrameDecoder decoder;
+    private final RequestQueue requests;
+    private final ResponseWriter responses;
 
-    private final FrameAssembler frames = new FrameAssembler(this);
-    private final FrameWriter writer;
-    private volatile NativeService.@Nullable Session session;
-
-    private final Queue<ByteBuffer> requestQueue = new ConcurrentLinkedQueue<>();
-    /**
-     * The number of arrivals since the queue was last drained. The thread that raises it to 1 starts draining, which
-     * continues until it is 0 again.
-     */
-    private final AtomicInteger arrivals = new AtomicInteger();
-
+    /** Null until the handshake has succeeded. */
+    private volatile @Nullable NativeSession<?> session;
+    /** Set on the dispatcher when a request is malformed, so that no later request is handled. */
+    private volatile boolean failed;
     /** The number of requests whose responses have not been written to the socket yet. */
-    private final AtomicInteger inFlight = new AtomicInteger();
+    private int inFlight;
 
-    private final StallDetector requestStall = new StallDetector(STALL_TIMEOUT_MILLIS);
-    private final StallDetector responseStall = new StallDetector(STALL_TIMEOUT_MILLIS);
-    private volatile boolean stopping;
-    /** Whether the output has been shut down. */
+    private boolean stopping;
+    /** Whether the output has been shut down. Further input is discarded. */
     private boolean finished;
 
-    private final AtomicBoolean closed = new AtomicBoolean();
-
-    /**
-     * Registers a connection with the event loop.
-     *
-     * @param requestsMax the maximum number of requests in flight; further ones wait in the client
-     * @param identity this broker's identity, which is sent in the handshake response
-     */
+    /** Creates the handler of a connection that has at most {@code inFlightMax} requests in flight. */
     NativeClientConnection(
-            SocketChannel channel,
-            EventLoop loop,
+            Channel channel,
+            ClientConnection connection,
             NativeService service,
-            Executor executor,
-            int requestsMax,
-            String identity,
-            Consumer<NativeClientConnection> onClose)
-            throws IOException {
+            RequestQueue.Shared queues,
+            int inFlightMax) {
         this.channel = channel;
-        this.loop = loop;
+        this.connection = connection;
         this.service = service;
-        this.executor = executor;
-        this.requestsMax = requestsMax;
-        this.identity = identity;
-        this.incoming = loop.readBuffer();
-        this.onClose = onClose;
-        this.key = loop.register(channel, SelectionKey.OP_READ, this);
-        this.writer = new FrameWriter(channel, key, this);
+        this.inFlightMax = inFlightMax;
+        this.queuedBytesMax = queues.bytesMax();
+        this.decoder = new BoundedFrameDecoder(
+                connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
+        this.requests =
+                new RequestQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
+        this.responses = new ResponseWriter(channel, connection, this::onResponsesWritten);
+    }
+
+    /** Returns the decoder that must precede this handler in the pipeline. */
+    BoundedFrameDecoder decoder() {
+        return decoder;
+    }
+
+    private int frameBytesMax() {
+        NativeSession<?> current = session;
+        return current == null ? NativeHandshake.BYTES_MAX : current.requestBytesMax();
     }
 
     @Override
-    public void onReady() throws IOException {
-        if (key.isWritable()) {
-            writer.onWritable();
+    public void channelRead(ChannelHandlerContext context, Object frame) {
+        if (finished) {
+            return;
         }
-        if (key.isValid() && key.isReadable() && !frames.readFrom(channel, incoming)) {
-            close();
-        }
-    }
-
-    // Requests.
-
-    @Override
-    public boolean onFrameStart(int bytes) {
-        NativeService.Session current = session;
-        if (current == null && bytes > METHOD_BYTES_MAX) {
-            throw new IllegalArgumentException("invalid handshake; the peer is not a Millrace client");
-        }
-        return current == null || (!finished && current.admits(bytes));
-    }
-
-    @Override
-    public void onFrame(ByteBuffer frame) {
-        if (session == null) {
-            handshake(StandardCharsets.UTF_8.decode(frame).toString());
-        } else if (!finished) {
-            requestQueue.add(frame);
-            pauseIfAtLimit();
-            if (arrivals.getAndIncrement() == 0) {
-                executor.execute(this::dispatchRequests);
-            }
-        }
-    }
-
-    @Override
-    public void onFrameSkipped(ByteBuffer start, int bytes) {
-        NativeService.Session current = session;
-        if (current != null && !finished) {
-            pauseIfAtLimit();
-            send(current.rejection(start));
-        }
-    }
-
-    private void handshake(String method) {
-        NativeService.Session opened =
-                service.open(method, String.valueOf(channel.socket().getRemoteSocketAddress()));
-        if (opened == null) {
-            throw new IllegalArgumentException("unknown method '" + method + "'");
-        }
-        session = opened;
-        writer.send(List.of(StandardCharsets.UTF_8.encode(identity)));
-    }
-
-    private void pauseIfAtLimit() {
-        if (inFlight.incrementAndGet() >= requestsMax) {
-            key.interestOpsAnd(~SelectionKey.OP_READ);
-            if (inFlight.get() < requestsMax) {
-                resume(); // a concurrent response may have resumed reading before the pause
-            }
-        }
-    }
-
-    /** Resumes reading. Thread-safe. */
-    private void resume() {
-        if (key.isValid()) {
-            key.interestOpsOr(SelectionKey.OP_READ);
-            key.selector().wakeup();
-        }
-    }
-
-    /** Dispatches the queued requests. Runs on one thread at a time. */
-    private void dispatchRequests() {
-        NativeService.Session current = session;
-        int seen = arrivals.get();
+        NativeSession<?> current = session;
         try {
-            while (current != null && seen != 0) {
-                for (ByteBuffer request = requestQueue.poll(); request != null; request = requestQueue.poll()) {
-                    var unused = current.handle(request).thenAccept(this::send).exceptionally(this::onRequestFailed);
-                }
-                seen = arrivals.addAndGet(-seen);
+            if (current != null) {
+                onRequest(current, frame);
+            } else if (frame instanceof ByteBuffer handshake) {
+                onHandshake(NativeHandshakeRequest.parseFrom(handshake));
+            } else {
+                connection.close(
+                        CloseCause.PROTOCOL_ERROR, "its handshake exceeds " + NativeHandshake.BYTES_MAX + " bytes");
             }
+        } catch (IOException e) {
+            onMalformed(e.getMessage());
+        }
+    }
+
+    private void onHandshake(NativeHandshakeRequest request) {
+        NativeHandshakeResponse.Builder response = NativeHandshakeResponse.newBuilder()
+                .setVersion(NativeHandshake.VERSION)
+                .setClusterId(service.clusterId().orElse(""));
+        try {
+            session = open(request);
+            connection.handshakeCompleted();
+        } catch (ApiException e) {
+            response.setError(service.report(e.error()));
+        }
+        byte[] encoded = response.build().toByteArray();
+        // The socket's send buffer is empty, so the response is written at once.
+        var unused = channel.writeAndFlush(Unpooled.buffer(2 * Integer.BYTES + encoded.length)
+                .writeInt(NativeHandshake.MAGIC)
+                .writeInt(encoded.length)
+                .writeBytes(encoded));
+        if (response.hasError()) {
+            finish();
+        }
+    }
+
+    private NativeSession<?> open(NativeHandshakeRequest request) {
+        if (request.getVersion() == 0) {
+            throw new ApiError.InvalidRequest("version", "must be at least 1").asException();
+        }
+        if (!request.getClusterId().isEmpty()) {
+            ClusterIdCheck.rejection(request.getClusterId(), service.clusterId())
+                    .ifPresent(error -> {
+                        throw error.asException();
+                    });
+        }
+        RequestContext caller = RequestContext.anonymous(new ConnectionId(connection.remoteAddress()));
+        return switch (request.getMethod()) {
+            case "ProduceStream" -> service.openProduceStream(caller);
+            case "FetchStream" -> service.openFetchStream(caller);
+            default ->
+                throw new ApiError.InvalidRequest("method", "must be ProduceStream or FetchStream").asException();
+        };
+    }
+
+    private void onRequest(NativeSession<?> current, Object frame) throws IOException {
+        inFlight++;
+        connection.requestStarted();
+        if (frame instanceof OversizedFrame oversized) {
+            ApiError error = new ApiError.MessageTooLarge("the request", oversized.bytes(), current.requestBytesMax());
+            reject(current, oversized.prefix(), error);
+        } else if (stopping) {
+            reject(current, (ByteBuffer) frame, ApiError.BrokerNotReady.STOPPING);
+        } else if (!requests.offer((ByteBuffer) frame)) {
+            ApiError error = new ApiError.Overloaded("too many bytes are waiting for validation", queuedBytesMax);
+            reject(current, (ByteBuffer) frame, error);
+        }
+        updateReading();
+    }
+
+    private void reject(NativeSession<?> current, ByteBuffer start, ApiError error) throws IOException {
+        responses.send(current.reject(start, service.report(error)));
+    }
+
+    /** Handles one request. Runs on the dispatcher. */
+    private void handle(ByteBuffer request) {
+        NativeSession<?> current = session;
+        if (current == null || failed || !channel.isOpen()) {
+            return;
+        }
+        try {
+            var unused = current.handle(request).whenComplete((response, thrown) -> {
+                if (thrown == null) {
+                    responses.send(response);
+                } else {
+                    onUnexpected(thrown);
+                }
+            });
+        } catch (ApiException e) {
+            onUnparsable(current, request, e.error());
         } catch (RuntimeException e) {
-            LOG.debug("Closing a client connection", e);
-            close();
+            onUnexpected(e);
         }
     }
 
-    /** Closes the connection, because the client would otherwise wait forever for the response. */
-    private @Nullable Void onRequestFailed(Throwable thrown) {
-        LOG.warn("Closing a client connection because a request failed unexpectedly", thrown);
-        close();
-        return null;
-    }
-
-    // Responses.
-
-    /** Sends a response. Thread-safe. */
-    private void send(NativeService.Reply reply) {
-        writer.add(reply.message(), reply.tail(), () -> {
-            reply.onSent().run();
-            onResponseSent();
-        });
-        writer.flush();
-    }
-
-    private void onResponseSent() {
-        int remaining = inFlight.decrementAndGet();
-        if (remaining == requestsMax - 1) {
-            resume();
+    /** A request with too many elements in one field gets an error. If the whole message is invalid, it has no id. */
+    private void onUnparsable(NativeSession<?> current, ByteBuffer request, ApiError error) {
+        if (error instanceof ApiError.InvalidRequest invalid && invalid.field().equals("message")) {
+            onMalformed(ErrorDescriptions.describe(error).message());
+            return;
         }
-        if (stopping && remaining == 0) {
-            loop.execute(this::finishIfDrained);
+        try {
+            reject(current, request, error);
+        } catch (IOException e) {
+            onMalformed(e.getMessage());
         }
     }
 
-    // Shutdown.
-
-    /** Closes the connection if the client has stalled. Called periodically. */
-    void closeIfStalled(long nowMillis) {
-        boolean expectsInput = session == null || frames.hasPartialFrame();
-        if (requestStall.isStalled(expectsInput && isReading(), frames.consumedBytes(), nowMillis)) {
-            LOG.info(
-                    "Closing a client connection: an incomplete request made no progress for {} ms",
-                    STALL_TIMEOUT_MILLIS);
-            close();
-        } else if (responseStall.isStalled(writer.queuedBytes() > 0, writer.progress(), nowMillis)) {
-            LOG.info(
-                    "Closing a client connection: the client has not read any responses for {} ms",
-                    STALL_TIMEOUT_MILLIS);
-            close();
+    private void onResponsesWritten(int count) {
+        inFlight -= count;
+        for (int i = 0; i < count; i++) {
+            connection.requestFinished();
+        }
+        updateReading();
+        if (stopping && inFlight == 0) {
+            finish();
         }
     }
 
-    private boolean isReading() {
-        return key.isValid() && (key.interestOps() & SelectionKey.OP_READ) != 0;
+    private void updateReading() {
+        if (!finished && (inFlight >= inFlightMax || requests.isFull())) {
+            decoder.pause();
+        } else {
+            decoder.resume();
+        }
     }
 
     /**
      * Rejects further requests and ends the connection. If the session drains on shutdown, the responses to the
-     * requests in flight are sent first.
+     * requests in flight are sent first. Thread-safe.
      */
     void stop() {
-        NativeService.Session current = session;
-        stopping = true;
-        if (current != null) {
-            current.stop();
-        }
-        if (current == null || !current.drainsOnShutdown()) {
-            finish();
-        } else {
-            finishIfDrained();
-        }
-    }
-
-    private void finishIfDrained() {
-        if (inFlight.get() == 0) {
-            finish();
-        }
+        EventLoops.run(channel.eventLoop(), () -> {
+            NativeSession<?> current = session;
+            stopping = true;
+            if (current == null || !current.drainsOnShutdown() || inFlight == 0) {
+                finish();
+            }
+        });
     }
 
     /**
@@ -253,25 +235,54 @@ final class NativeClientConnection implements ChannelHandler, FrameHandler {
      * responses.
      */
     private void finish() {
-        finished = true;
-        try {
-            channel.shutdownOutput();
-        } catch (IOException e) {
-            close();
+        if (!finished) {
+            finished = true;
+            updateReading();
+            var unused = channel instanceof DuplexChannel duplex ? duplex.shutdownOutput() : channel.close();
         }
     }
 
-    /** Closes the connection. Thread-safe. */
     @Override
-    public void close() {
-        ChannelHandler.closeQuietly(channel);
-        key.selector().wakeup();
-        NativeService.Session current = session;
-        if (!closed.getAndSet(true)) {
-            if (current != null) {
-                current.close();
-            }
-            onClose.accept(this);
+    public void channelInactive(ChannelHandlerContext context) {
+        responses.close();
+        NativeSession<?> current = session;
+        if (current != null) {
+            current.onClose().run();
         }
+        context.fireChannelInactive();
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+        if (cause instanceof FrameRejectedException rejected) {
+            connection.close(causeOf(rejected), String.valueOf(rejected.getMessage()));
+        } else if (cause instanceof IOException) {
+            var unused = context.close(); // The client has reset the connection.
+        } else {
+            onUnexpected(cause);
+        }
+    }
+
+    private static CloseCause causeOf(FrameRejectedException rejected) {
+        return switch (rejected.reason()) {
+            case INVALID_LENGTH -> CloseCause.PROTOCOL_ERROR;
+            case TIMED_OUT -> CloseCause.RECEIVE_TIMEOUT;
+            case EVICTED -> CloseCause.MEMORY_LIMIT;
+        };
+    }
+
+    /** Thread-safe. */
+    private void onMalformed(@Nullable String problem) {
+        failed = true;
+        connection.close(CloseCause.PROTOCOL_ERROR, "it sent a malformed frame: " + problem);
+    }
+
+    /** Closes the connection, because the client would otherwise wait for a response that never comes. Thread-safe. */
+    private void onUnexpected(Throwable cause) {
+        failed = true;
+        FAILURES.warn("Closing the client connection from {} after an unexpected error", connection.id(), cause);
+        EventLoops.run(channel.eventLoop(), () -> {
+            var unused = channel.close();
+        });
     }
 }

@@ -1,10 +1,10 @@
 /**
  * The listener for the native protocol, which produces and fetches over plain TCP frames instead of HTTP/2 (decision
- * 027). Start with {@code NativeProtocolServer}.
+ * 027). {@code native.proto} specifies the protocol. Start with {@code NativeProtocol}.
  *
- * <p>One thread reads all connections. The requests of a connection are handled in order on a dispatcher. A response is
- * written by the thread that completes it, so responses may arrive in any order. This package only frames messages;
- * {@code listener.grpc} interprets them, and the {@code .proto} files describe the protocol.
+ * <p>The event loop only splits the input into frames. A {@code RequestQueue} hands the requests of a connection to a
+ * dispatcher, which parses them and calls the API in request order. Responses return to the event loop in completion
+ * order, and a {@code ResponseWriter} sends them.
  */
 @NullMarked
 package io.millrace.broker.listener.stream;

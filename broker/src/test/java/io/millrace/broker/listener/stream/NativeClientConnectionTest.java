@@ -1,174 +1,295 @@
 package io.millrace.broker.listener.stream;
 
+import static io.millrace.broker.listener.stream.EmbeddedNativeServer.IDLE_TIMEOUT;
+import static io.millrace.broker.listener.stream.EmbeddedNativeServer.IN_FLIGHT_MAX;
+import static io.millrace.broker.listener.stream.EmbeddedNativeServer.MEMORY_BYTES;
+import static io.millrace.broker.listener.stream.EmbeddedNativeServer.RECEIVE_TIMEOUT;
+import static io.millrace.broker.listener.stream.EmbeddedNativeServer.REQUEST_BYTES_MAX;
+import static io.millrace.broker.listener.stream.EmbeddedNativeServer.frame;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.protocol.net.EventLoop;
+import com.google.protobuf.ByteString;
+import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.stream.EmbeddedNativeServer.Client;
+import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchStreamRequest;
+import io.millrace.protocol.v1.FetchStreamResponse;
+import io.millrace.protocol.v1.NativeHandshakeRequest;
+import io.millrace.protocol.v1.NativeHandshakeResponse;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.ProduceStreamRequest;
+import io.millrace.protocol.v1.ProduceStreamResponse;
+import io.millrace.protocol.v1.Record;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.channels.SocketChannel;
-import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 
-@Timeout(30)
 class NativeClientConnectionTest {
-    private static final long STALL_TIMEOUT_MILLIS = 300_000;
+    private static final byte[] MAGIC = "MLRC".getBytes(US_ASCII);
 
-    /** A session that echoes each request once its gate is open. */
-    private static final class Echo implements NativeService.Session {
-        volatile CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
-        volatile boolean stopped;
-        final BlockingQueue<Integer> admittedSizes = new LinkedBlockingQueue<>();
-
-        @Override
-        public boolean admits(int bytes) {
-            admittedSizes.add(bytes);
-            return !stopped;
-        }
-
-        @Override
-        public NativeService.Reply rejection(ByteBuffer start) {
-            return reply(ByteBuffer.wrap("no".getBytes(StandardCharsets.UTF_8)));
-        }
-
-        private static NativeService.Reply reply(ByteBuffer message) {
-            return new NativeService.Reply(List.of(message), null, () -> {});
-        }
-
-        @Override
-        public CompletionStage<NativeService.Reply> handle(ByteBuffer request) {
-            return gate.thenApply(now -> reply(request));
-        }
-
-        @Override
-        public void stop() {
-            stopped = true;
-        }
-
-        @Override
-        public boolean drainsOnShutdown() {
-            return true;
-        }
-
-        @Override
-        public void close() {}
-    }
-
-    private final Echo session = new Echo();
-    private final AtomicBoolean closed = new AtomicBoolean();
-    private final EventLoop loop;
-    private final SocketChannel client;
-    private final NativeClientConnection connection;
-    private long nowMillis = 1_000_000_000;
-
-    NativeClientConnectionTest() throws IOException {
-        loop = new EventLoop(EventLoop.Tick.NONE, error -> {});
-        try (ServerSocketChannel server = ServerSocketChannel.open()) {
-            server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-            client = SocketChannel.open(server.getLocalAddress());
-            SocketChannel accepted = server.accept();
-            accepted.configureBlocking(false);
-            connection = new NativeClientConnection(
-                    accepted, loop, (method, address) -> session, Runnable::run, 10, "me", it -> closed.set(true));
-        }
-    }
-
-    @BeforeEach
-    void start() {
-        loop.start("test-loop");
-    }
+    private final EmbeddedNativeServer server = new EmbeddedNativeServer();
+    private final List<Client> clients = new ArrayList<>();
 
     @AfterEach
-    void end() throws IOException {
-        client.close();
-        loop.close();
+    void closingReleasesEverything() {
+        clients.forEach(client -> client.close().syncUninterruptibly());
+        clients.forEach(server::respond);
+        clients.forEach(Client::finishAndReleaseAll);
+        assertThat(server.openSessions).isZero();
+        assertThat(server.unreleasedResponses).isZero();
+        assertThat(server.queues.bytes()).hasValue(0);
+        assertThat(receiveBytes()).isZero();
     }
 
-    private void send(int length, String text) throws IOException {
-        byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-        client.write(ByteBuffer.allocate(Integer.BYTES + bytes.length)
-                .putInt(length)
-                .put(bytes)
-                .flip());
-    }
-
-    /** Returns the next frame, or an empty string if the broker has closed the connection. */
-    private String received() throws IOException {
-        ByteBuffer length = ByteBuffer.allocate(Integer.BYTES);
-        while (length.hasRemaining()) {
-            if (client.read(length) < 0) {
-                return "";
+    @Test
+    void handshakeMayArriveByteByByteAndNegotiatesTheVersion() throws IOException {
+        Client client = connect();
+        for (byte[] part :
+                List.of(MAGIC, frame(handshake("ProduceStream").setVersion(7).build()))) {
+            for (byte next : part) {
+                client.send(new byte[] {next});
             }
         }
-        ByteBuffer text = ByteBuffer.allocate(length.getInt(0));
-        while (text.hasRemaining()) {
-            assertThat(client.read(text)).isPositive();
+        assertThat(handshakeResponse(client))
+                .isEqualTo(NativeHandshakeResponse.newBuilder()
+                        .setVersion(1)
+                        .setClusterId("own")
+                        .build());
+    }
+
+    @Test
+    void invalidHandshakeGetsAnErrorAndItsRequestsAreIgnored() throws IOException {
+        assertRejected(handshake("Subscribe"), ErrorReason.INVALID_REQUEST);
+        assertRejected(handshake("ProduceStream").setVersion(0), ErrorReason.INVALID_REQUEST);
+        assertRejected(handshake("ProduceStream").setClusterId("other"), ErrorReason.INCONSISTENT_CLUSTER_ID);
+        server.clusterId = Optional.empty();
+        assertRejected(handshake("ProduceStream").setClusterId("own"), ErrorReason.BROKER_NOT_READY);
+    }
+
+    private void assertRejected(NativeHandshakeRequest.Builder handshake, ErrorReason reason) throws IOException {
+        Client client = connect();
+        client.send(MAGIC, frame(handshake.build()), produce(1, 0));
+        server.respond(client);
+        assertThat(handshakeResponse(client).getError().getReason()).isEqualTo(reason);
+        assertThat(client.isOpen()).isFalse();
+        assertThat(server.handled).isEmpty();
+    }
+
+    @Test
+    void clientWithoutHandshakeIsDisconnected() {
+        Client client = connect();
+        client.send(MAGIC);
+        assertClosedAfter(client, RECEIVE_TIMEOUT, CloseCause.HANDSHAKE_TIMEOUT);
+    }
+
+    @Test
+    void clientStalledInMiddleOfRequestIsDisconnected() throws IOException {
+        Client client = open("ProduceStream");
+        client.elapse(RECEIVE_TIMEOUT.multipliedBy(10)); // an idle client is not stalled
+        client.send(Arrays.copyOf(produce(1, 1_000), 100));
+        assertClosedAfter(client, RECEIVE_TIMEOUT, CloseCause.RECEIVE_TIMEOUT);
+    }
+
+    @Test
+    void connectionIsIdleOnlyWithoutRequestsInFlight() throws IOException {
+        Client client = open("ProduceStream");
+        client.send(produce(1, 0));
+        client.elapse(IDLE_TIMEOUT.multipliedBy(2));
+        server.respond(client);
+        assertClosedAfter(client, IDLE_TIMEOUT, CloseCause.IDLE_TIMEOUT);
+    }
+
+    @Test
+    void lengthPrefixesWithoutBodiesHoldNoMemory() throws IOException {
+        for (int i = 0; i < 78; i++) {
+            open("ProduceStream")
+                    .send(ByteBuffer.allocate(4).putInt(REQUEST_BYTES_MAX).array());
         }
-        return new String(text.array(), StandardCharsets.UTF_8);
-    }
-
-    /** Advances the clock and runs the stall check, which the broker runs every second. */
-    private void checkAfter(long millis) {
-        nowMillis += millis;
-        onLoop(() -> connection.closeIfStalled(nowMillis));
-    }
-
-    private void onLoop(Runnable task) {
-        CompletableFuture.runAsync(task, loop::execute).join();
+        assertThat(receiveBytes()).isZero();
+        Client honest = open("ProduceStream");
+        honest.send(produce(1, 1 << 20));
+        server.respond(honest);
+        assertThat(response(honest).hasError()).isFalse();
     }
 
     @Test
-    void clientStalledInMiddleOfRequestIsDisconnected() throws Exception {
-        send(4, "Echo");
-        assertThat(received()).isEqualTo("me");
-        checkAfter(0);
-        checkAfter(10 * STALL_TIMEOUT_MILLIS); // an idle client is not stalled
-        send(5, "hello");
-        assertThat(received()).isEqualTo("hello");
+    void requestsBeyondTheInFlightLimitWaitAndKeepTheirOrder() throws IOException {
+        Client client = open("ProduceStream");
+        client.send(LongStream.range(0, 100).mapToObj(id -> produce(id, 0)).toArray(byte[][]::new));
+        client.send(produce(100, 0));
+        server.dispatch();
+        assertThat(server.handled).hasSize(IN_FLIGHT_MAX);
+        assertThat(client.config().isAutoRead()).isFalse();
+        assertThat(receiveBytes()).as("the requests that wait").isPositive();
 
-        send(1_000, "the first of a thousand bytes");
-        assertThat(session.admittedSizes.take()).isEqualTo(5);
-        assertThat(session.admittedSizes.take()).isEqualTo(1_000);
-        checkAfter(STALL_TIMEOUT_MILLIS);
-        checkAfter(STALL_TIMEOUT_MILLIS - 1);
-        assertThat(closed).isFalse();
-        checkAfter(1);
-        assertThat(closed).isTrue();
-        assertThat(received()).isEmpty();
+        client.elapse(RECEIVE_TIMEOUT.multipliedBy(2)); // the pause is not the client's fault
+        server.respond(client);
+        assertThat(server.handled)
+                .isEqualTo(LongStream.rangeClosed(0, 100).boxed().toList());
+        assertThat(client.config().isAutoRead()).isTrue();
+        assertThat(receiveBytes()).isZero();
     }
 
     @Test
-    void stopDrainsRequestsInFlightAndRejectsNewOnes() throws Exception {
-        send(4, "Echo");
-        assertThat(received()).isEqualTo("me");
-        session.gate = new CompletableFuture<>();
-        send(5, "first");
-        assertThat(session.admittedSizes.take()).isEqualTo(5);
+    void requestsThatWaitForTheDispatcherAreBounded() throws IOException {
+        int bytes = REQUEST_BYTES_MAX - 50;
+        for (int i = 0; i < MEMORY_BYTES / RequestQueue.BYTES_FULL; i++) {
+            Client client = open("ProduceStream");
+            client.send(produce(1, bytes), produce(2, bytes));
+            assertThat(client.config().isAutoRead()).isFalse();
+        }
+        Client late = open("ProduceStream");
+        late.send(produce(3, 0));
+        ProduceStreamResponse rejected = response(late);
+        assertThat(rejected.getCorrelationId()).isEqualTo(3);
+        assertThat(rejected.getError().getReason()).isEqualTo(ErrorReason.OVERLOADED);
 
-        onLoop(connection::stop);
-        send(6, "second");
-        assertThat(received()).isEqualTo("no");
-        session.gate.complete(null);
-        assertThat(received()).isEqualTo("first");
-        assertThat(received()).as("end of stream").isEmpty();
+        server.dispatch();
+        assertThat(clients)
+                .allSatisfy(client -> assertThat(client.config().isAutoRead()).isTrue());
     }
 
     @Test
-    void clientWithoutHandshakeIsDisconnected() throws Exception {
-        checkAfter(0);
-        assertThat(closed).isFalse();
-        checkAfter(STALL_TIMEOUT_MILLIS);
-        assertThat(received()).isEmpty();
+    void malformedRequestClosesTheConnectionBeforeLaterRequestsAreHandled() throws IOException {
+        Client client = open("ProduceStream");
+        client.send(produce(1, 0), new byte[] {0, 0, 0, 1, -1}, produce(2, 0));
+        server.respond(client);
+        assertThat(server.handled).containsExactly(1L);
+        assertThat(server.registry.closeCount(CloseCause.PROTOCOL_ERROR)).isEqualTo(1);
+    }
+
+    @Test
+    void requestWithTooManyElementsGetsAnErrorAndTheConnectionStaysOpen() throws IOException {
+        Client client = open("ProduceStream");
+        ProduceStreamRequest.Builder request = ProduceStreamRequest.newBuilder().setCorrelationId(7);
+        request.getRequestBuilder()
+                .getRecordsBuilder()
+                .addAllRecords(Collections.nCopies(200_000, Record.getDefaultInstance()));
+        client.send(frame(request.build()), produce(8, 0));
+        server.respond(client);
+        ProduceStreamResponse rejected = response(client);
+        assertThat(rejected.getCorrelationId()).isEqualTo(7);
+        assertThat(rejected.getError().getReason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+        assertThat(server.handled).containsExactly(8L);
+    }
+
+    @Test
+    void slowClientGetsAllResponsesAndTheirMemoryIsReleasedWhenWritten() throws IOException {
+        Client client = open("FetchStream");
+        client.socketFull = true;
+        for (int id = 0; id < IN_FLIGHT_MAX; id++) {
+            client.send(fetch(id, 60_000));
+        }
+        server.respond(client);
+        assertThat(server.unreleasedResponses).isEqualTo(IN_FLIGHT_MAX);
+        assertThat(receiveBytes()).isBetween(60_000L, 2L * ResponseWriter.CHUNK_BYTES_MAX);
+
+        client.socketFull = false;
+        client.flushOutbound();
+        for (int id = 0; id < IN_FLIGHT_MAX; id++) {
+            FetchStreamResponse response = FetchStreamResponse.parseFrom(client.receiveFrame());
+            assertThat(response.getCorrelationId()).isEqualTo(id);
+            assertThat(response.getResponse().getRecordBatches().toStringUtf8()).isEqualTo(topic(id, 60_000));
+        }
+        assertThat(server.unreleasedResponses).isZero();
+        assertThat(receiveBytes()).isZero();
+        client.elapse(RECEIVE_TIMEOUT);
+        assertThat(client.isOpen()).isTrue();
+    }
+
+    @Test
+    void clientThatDoesNotReadIsDisconnected() throws IOException {
+        Client client = open("FetchStream");
+        client.socketFull = true;
+        client.send(fetch(1, 10), fetch(2, 10));
+        server.respond(client);
+        assertClosedAfter(client, RECEIVE_TIMEOUT, CloseCause.SEND_TIMEOUT);
+        assertThat(server.unreleasedResponses).isZero();
+    }
+
+    @Test
+    void drainFinishesProducesInFlightAndRejectsNewOnes() throws IOException {
+        Client producer = open("ProduceStream");
+        Client consumer = open("FetchStream");
+        producer.send(produce(1, 0));
+        consumer.send(fetch(1, 0));
+        server.dispatch();
+
+        CompletionStage<Void> drained = server.protocol.drain();
+        assertThat(consumer.isOpen()).isFalse();
+        producer.send(produce(2, 0));
+        assertThat(response(producer).getError().getReason()).isEqualTo(ErrorReason.BROKER_NOT_READY);
+        assertThat(drained).isNotDone();
+        server.respond(producer);
+        assertThat(response(producer).getCorrelationId()).isEqualTo(1);
+        assertThat(producer.isOpen()).isFalse();
+        assertThat(drained).isDone();
+    }
+
+    private void assertClosedAfter(Client client, Duration timeout, CloseCause cause) {
+        client.elapse(timeout.minusMillis(1));
+        assertThat(client.isOpen()).isTrue();
+        client.elapse(Duration.ofMillis(1));
+        assertThat(client.isOpen()).isFalse();
+        assertThat(server.registry.closeCount(cause)).isEqualTo(1);
+    }
+
+    private long receiveBytes() {
+        return server.registry.receiveMemory().bytes();
+    }
+
+    private Client connect() {
+        Client client = server.connect();
+        clients.add(client);
+        return client;
+    }
+
+    private Client open(String method) throws IOException {
+        Client client = connect();
+        client.send(MAGIC, frame(handshake(method).setClusterId("own").build()));
+        assertThat(handshakeResponse(client).hasError()).isFalse();
+        return client;
+    }
+
+    private static NativeHandshakeRequest.Builder handshake(String method) {
+        return NativeHandshakeRequest.newBuilder().setVersion(1).setMethod(method);
+    }
+
+    private static NativeHandshakeResponse handshakeResponse(Client client) throws IOException {
+        assertThat(client.received().readSlice(4).toString(US_ASCII)).isEqualTo("MLRC");
+        return NativeHandshakeResponse.parseFrom(client.receiveFrame());
+    }
+
+    private static ProduceStreamResponse response(Client client) throws IOException {
+        return ProduceStreamResponse.parseFrom(client.receiveFrame());
+    }
+
+    private static byte[] produce(long id, int bytes) {
+        return frame(ProduceStreamRequest.newBuilder()
+                .setCorrelationId(id)
+                .setRequest(ProduceRequest.newBuilder().setRecordBatches(ByteString.copyFrom(new byte[bytes])))
+                .build());
+    }
+
+    private static byte[] fetch(int id, int responseBytes) {
+        return frame(FetchStreamRequest.newBuilder()
+                .setCorrelationId(id)
+                .setRequest(FetchRequest.newBuilder().setTopic(topic(id, responseBytes)))
+                .build());
+    }
+
+    private static String topic(int id, int length) {
+        return Integer.toString(id).repeat(length);
     }
 }

@@ -18,8 +18,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client's side of {@link ClusterIdHeader}: pins the first cluster id that it sees, and sends it with every call.
- * Thread-safe. A native connection is covered too, because it must present an identity obtained by a gRPC call.
+ * The client's side of {@link ClusterIdHeader}: pins the first cluster id that it sees, and sends it with every gRPC
+ * call and native handshake. Thread-safe.
  */
 public final class ClusterIdPin implements ClientInterceptor {
     private static final Metadata.Key<String> HEADER =
@@ -33,13 +33,41 @@ public final class ClusterIdPin implements ClientInterceptor {
         this.pinned = new AtomicReference<>(expected);
     }
 
+    /** Returns the pinned id, or an empty string if no broker has responded yet. */
+    String clusterId() {
+        return Objects.requireNonNull(pinned.get());
+    }
+
+    /**
+     * Pins the id that a broker has reported, unless an id is already pinned.
+     *
+     * @param actual the broker's cluster id, or an empty string if it has none
+     * @return the error if the broker belongs to another cluster, and otherwise null
+     */
+    @Nullable
+    MillraceException pinOrVerify(String actual) {
+        pinned.updateAndGet(id -> "".equals(id) ? actual : id);
+        String expected = clusterId();
+        if (actual.isEmpty() || expected.equals(actual)) {
+            return null;
+        }
+        // The other cluster may have applied the request, so the outcome is unknown.
+        return new MillraceException(
+                ErrorCode.INCONSISTENT_CLUSTER_ID,
+                ClusterIdHeader.mismatch(expected, actual),
+                Map.of("expected_cluster_id", expected, "cluster_id", actual),
+                true,
+                null,
+                null);
+    }
+
     @Override
     public <ReqT, RespT> ClientCall<ReqT, RespT> interceptCall(
             MethodDescriptor<ReqT, RespT> method, CallOptions options, Channel next) {
         return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
             @Override
             public void start(Listener<RespT> listener, Metadata headers) {
-                String id = Objects.requireNonNull(pinned.get());
+                String id = clusterId();
                 if (id.isEmpty()) {
                     super.start(new PinningListener<>(listener, delegate()), headers);
                 } else {
@@ -65,7 +93,7 @@ public final class ClusterIdPin implements ClientInterceptor {
 
         @Override
         public void onHeaders(Metadata headers) {
-            pinOrVerify(headers);
+            check(headers);
             if (mismatch == null) {
                 super.onHeaders(headers);
             } else {
@@ -82,7 +110,7 @@ public final class ClusterIdPin implements ClientInterceptor {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            pinOrVerify(trailers); // an error can come without headers
+            check(trailers); // an error can come without headers
             if (mismatch == null) {
                 super.onClose(status, trailers);
             } else {
@@ -90,22 +118,10 @@ public final class ClusterIdPin implements ClientInterceptor {
             }
         }
 
-        private void pinOrVerify(Metadata metadata) {
+        private void check(Metadata metadata) {
             String actual = metadata.get(HEADER);
-            if (actual == null) {
-                return;
-            }
-            pinned.updateAndGet(id -> "".equals(id) ? actual : id);
-            String expected = Objects.requireNonNull(pinned.get());
-            if (!expected.equals(actual)) {
-                // The other cluster may have applied the request, so the outcome is unknown.
-                mismatch = new MillraceException(
-                        ErrorCode.INCONSISTENT_CLUSTER_ID,
-                        ClusterIdHeader.mismatch(expected, actual),
-                        Map.of("expected_cluster_id", expected, "cluster_id", actual),
-                        true,
-                        null,
-                        null);
+            if (actual != null && mismatch == null) {
+                mismatch = pinOrVerify(actual);
             }
         }
     }

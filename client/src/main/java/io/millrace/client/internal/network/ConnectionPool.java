@@ -51,19 +51,21 @@ public final class ConnectionPool implements AutoCloseable {
      * Creates an empty pool.
      *
      * @param channelFactory opens a channel to an address without blocking
+     * @param pin the cluster id pin that the channels use too
      * @param executor runs response callbacks, which may block
      * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
      */
     public ConnectionPool(
             Function<HostPort, ManagedChannel> channelFactory,
             Transport transport,
+            ClusterIdPin pin,
             Executor executor,
             Timers timers,
             int firstIndex) {
         this.channelFactory = channelFactory;
         this.executor = executor;
         this.timers = timers;
-        this.transports = new TransportFactory(transport, executor);
+        this.transports = new TransportFactory(transport, pin, executor, timers);
         this.nextIndex = new AtomicInteger(firstIndex & 0xffff);
     }
 

@@ -1,126 +1,100 @@
 package io.millrace.client.internal.network;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
-import io.millrace.protocol.net.ChannelHandler;
-import io.millrace.protocol.net.EventLoop;
-import io.millrace.protocol.net.FrameAssembler;
-import io.millrace.protocol.net.FrameHandler;
-import io.millrace.protocol.net.FrameWriter;
-import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.client.internal.util.ClientThreads;
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.StandardSocketOptions;
-import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.SocketChannel;
-import java.nio.charset.StandardCharsets;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.net.ProtocolException;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * A stream transport over a dedicated TCP connection that uses the native protocol instead of HTTP/2. See
- * {@code MessageService.GetNativeEndpoint}.
+ * A stream transport over a dedicated connection that uses the native protocol instead of HTTP/2. Thread-safe.
+ *
+ * <p>One thread reads the socket and one writes it, so a caller never blocks on a broker that has stopped reading. The
+ * send queue holds only requests that are pending in a {@link RequestStream}. If one of them times out before it is
+ * written, the stream cancels this transport.
  */
-final class NativeTransport<OutT extends MessageLite, InT> implements StreamTransport<OutT>, ChannelHandler {
-    private final SocketChannel channel;
-    private final SelectionKey key;
-    private final FrameWriter writer;
-    private final FrameAssembler frames;
-    private final ByteBuffer incoming;
-    private final String identity;
-    private final String method;
+final class NativeTransport<OutT extends MessageLite, InT> implements StreamTransport<OutT> {
+    private static final Logger LOG = LoggerFactory.getLogger(NativeTransport.class);
+    private static final ThreadFactory READERS = ClientThreads.named("millrace-client-native-reader");
+    private static final ThreadFactory WRITERS = ClientThreads.named("millrace-client-native-writer");
+
+    private final NativeSocket socket;
     private final Parser<InT> parser;
     private final StreamObserver<InT> responses;
-    private final CompletableFuture<StreamTransport<OutT>> established;
-    private boolean handshakeReceived;
-    private final AtomicBoolean ended = new AtomicBoolean();
+    private final Queue<OutT> sendQueue = new ConcurrentLinkedQueue<>();
+    private final Thread writer = WRITERS.newThread(this::writeRequests);
+    private volatile boolean closed;
 
     /**
-     * Starts to connect. Must be called on the event loop thread.
+     * Creates a transport.
      *
-     * @param identity the expected identity of the broker
-     * @param method the RPC method that the messages belong to
-     * @param responses receives the responses and, if the connection was established, the end of the stream
-     * @param frameBytesMax the size limit of one response
-     * @param established completed with this connection when the broker accepts messages, or with the error. If it is
-     *     already complete by then, the connection is no longer needed and is closed
+     * @param socket a socket that has completed its handshake
+     * @param responses receives the responses and the end of the stream, on the reader thread
      */
-    NativeTransport(
-            EventLoop loop,
-            InetSocketAddress address,
-            String identity,
-            String method,
-            Parser<InT> parser,
-            StreamObserver<InT> responses,
-            int frameBytesMax,
-            CompletableFuture<StreamTransport<OutT>> established)
-            throws IOException {
-        this.established = established;
-        this.identity = identity;
-        this.method = method;
+    NativeTransport(NativeSocket socket, Parser<InT> parser, StreamObserver<InT> responses) {
+        this.socket = socket;
         this.parser = parser;
         this.responses = responses;
-        this.incoming = loop.readBuffer();
-        this.frames = new FrameAssembler(FrameHandler.withSizeLimit(() -> frameBytesMax, this::onFrame));
-        this.channel = SocketChannel.open();
-        try {
-            channel.configureBlocking(false);
-            channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-            ChannelHandler.enableKeepAlive(channel);
-            channel.connect(address);
-            this.key = loop.register(channel, SelectionKey.OP_CONNECT, this);
-        } catch (IOException | RuntimeException e) {
-            ChannelHandler.closeQuietly(channel);
-            throw e;
-        }
-        this.writer = new FrameWriter(channel, key, this);
     }
 
-    @Override
-    public void onReady() throws IOException {
-        if (key.isConnectable()) {
-            channel.finishConnect();
-            key.interestOps(SelectionKey.OP_READ);
-            writer.send(List.of(StandardCharsets.UTF_8.encode(method)));
-        }
-        if (key.isValid() && key.isWritable()) {
-            writer.onWritable();
-        }
-        if (key.isValid() && key.isReadable() && !frames.readFrom(channel, incoming)) {
+    /** Starts the threads. The reader runs {@code onClosed} when the connection has ended. */
+    void start(Runnable onClosed) {
+        writer.start();
+        READERS.newThread(() -> readResponses(onClosed)).start();
+    }
+
+    private void readResponses(Runnable onClosed) {
+        Runnable reportEnd = responses::onCompleted;
+        try {
+            while (!closed) {
+                responses.onNext(socket.read(parser, TransportFactory.RESPONSE_BYTES_MAX));
+            }
+        } catch (ProtocolException | RuntimeException | OutOfMemoryError e) {
+            reportEnd = () -> responses.onError(Status.INTERNAL.withCause(e).asException());
+        } catch (IOException e) {
+            LOG.debug("A native connection has ended: {}", e.toString());
+        } finally {
             close();
+            onClosed.run();
+            reportEnd.run();
         }
     }
 
-    private void onFrame(ByteBuffer frame) {
-        if (!handshakeReceived) {
-            handshakeReceived = true;
-            if (!StandardCharsets.UTF_8.decode(frame).toString().equals(identity)) {
-                established.completeExceptionally(new IOException("the native port belongs to a different broker"));
-            }
-            if (!established.complete(this)) {
-                close();
-            }
-            return;
-        }
+    /** Requests that arrive during a write share the next one. */
+    private void writeRequests() {
         try {
-            responses.onNext(ByteStrings.parseAliased(parser, frame));
-        } catch (InvalidProtocolBufferException e) {
-            throw new IllegalArgumentException("cannot parse the broker's response", e);
+            while (!closed) {
+                for (OutT request = sendQueue.poll(); request != null; request = sendQueue.poll()) {
+                    socket.write(request);
+                }
+                socket.flush();
+                if (sendQueue.isEmpty() && !closed) {
+                    LockSupport.park(this);
+                }
+            }
+        } catch (IOException e) {
+            LOG.debug("Failed to write to a native connection: {}", e.toString());
+        } finally {
+            close();
         }
     }
 
     @Override
     public void add(OutT message) {
-        writer.add(ByteStrings.encode(message));
+        sendQueue.add(message);
     }
 
     @Override
     public void flush() {
-        writer.flush();
+        LockSupport.unpark(writer);
     }
 
     @Override
@@ -133,17 +107,11 @@ final class NativeTransport<OutT extends MessageLite, InT> implements StreamTran
         close();
     }
 
-    /** Closes the connection. May be called from any thread. */
-    @Override
-    public void close() {
-        ChannelHandler.closeQuietly(channel);
-        key.selector().wakeup();
-        if (!ended.getAndSet(true)) {
-            established.completeExceptionally(
-                    new IOException("the connection was closed before the handshake completed"));
-            if (!established.isCompletedExceptionally()) {
-                responses.onCompleted();
-            }
-        }
+    /** Closes the connection and ends both threads. Idempotent. */
+    void close() {
+        closed = true;
+        socket.close();
+        sendQueue.clear();
+        LockSupport.unpark(writer);
     }
 }

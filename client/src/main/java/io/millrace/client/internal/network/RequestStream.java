@@ -147,7 +147,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     /** Opens the transport of a stream. */
     @FunctionalInterface
     interface TransportOpener<OutT, InT> {
-        /** Opens the transport. The returned stage never fails. */
+        /** Opens the transport. If the returned stage fails, no request was sent. */
         CompletionStage<StreamTransport<OutT>> open(StreamObserver<InT> responses);
     }
 
@@ -167,7 +167,12 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
         this.address = address;
         this.executor = executor;
         this.onReachability = onReachability;
-        var unused = opener.open(new ResponseObserver()).thenAccept(this::onOpened);
+        Futures.onComplete(
+                opener.open(new ResponseObserver()).toCompletableFuture(), this::onOpened, this::onOpenFailed);
+    }
+
+    private void onOpenFailed(MillraceException failure) {
+        end(failure, request -> failure, !failure.errorCode().isConnectionError());
     }
 
     private void onOpened(StreamTransport<OutT> openTransport) {

@@ -5,71 +5,90 @@ import com.google.protobuf.Parser;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.Transport;
-import io.millrace.protocol.net.EventLoop;
-import io.millrace.protocol.v1.GetNativeEndpointRequest;
-import io.millrace.protocol.v1.GetNativeEndpointResponse;
-import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.client.internal.util.Timers;
+import io.millrace.protocol.NativeHandshake;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.GetHealthRequest;
+import io.millrace.protocol.v1.NativeHandshakeRequest;
+import io.millrace.protocol.v1.NativeHandshakeResponse;
+import java.io.EOFException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.net.InetSocketAddress;
+import java.net.ConnectException;
+import java.net.ProtocolException;
+import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
-import org.jspecify.annotations.Nullable;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
- * The factory for stream transports. It uses the native protocol if the broker advertises a reachable native port, and
- * gRPC otherwise. Thread-safe.
+ * The factory for stream transports, which implements the {@link Transport} setting. Thread-safe.
+ *
+ * <p>In {@code AUTO} mode, it falls back to gRPC if the peer responds to the handshake in another protocol. A peer that
+ * stays silent or disconnects may be a proxy, but also a broker that is paused or restarting. In that case the factory
+ * falls back only if a gRPC call gets a response and a second handshake fails too.
  */
 public final class TransportFactory implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(TransportFactory.class);
-
-    /** Kept short, because a port behind a firewall never responds. */
-    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(2);
-    /**
-     * How long a native port is skipped after a connect timeout. Every new stream would otherwise wait for the timeout
-     * again.
-     */
-    private static final long SKIP_NATIVE_NANOS = TimeUnit.MINUTES.toNanos(10);
-    /** The timeout for looking up the native port. A broker that takes longer would not serve other requests either. */
-    private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(10);
-
     /** The size limit of one response from a broker. */
     public static final int RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 
+    /** The timeout for connecting, for the handshake and for the gRPC probe. */
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
+
+    /** How long new streams use gRPC after a fallback. The next stream after that tries the native protocol again. */
+    static final Duration FALLBACK_DURATION = Duration.ofMinutes(5);
+
     private final Transport mode;
+    private final ClusterIdPin pin;
     private final Executor executor;
+    private final Timers timers;
+    private final Duration connectTimeout;
+    private final Logger log;
 
-    /** When connecting to each broker's native port last timed out. */
-    private final Map<HostPort, Long> connectTimedOutAtNanos = new ConcurrentHashMap<>();
+    /** The time of the last fallback, for each broker that has needed one. */
+    private final Map<HostPort, Long> fellBackAtNanos = new ConcurrentHashMap<>();
 
-    private @Nullable EventLoop loop;
-    private boolean closed;
+    private final Set<NativeTransport<?, ?>> openTransports = ConcurrentHashMap.newKeySet();
+    private volatile boolean closed;
 
-    /** Creates a factory that runs blocking tasks, such as DNS lookups, on the given executor. */
-    TransportFactory(Transport mode, Executor executor) {
+    /** Creates a factory that connects on the given executor, whose threads may block. */
+    TransportFactory(Transport mode, ClusterIdPin pin, Executor executor, Timers timers) {
+        this(mode, pin, executor, timers, CONNECT_TIMEOUT, LoggerFactory.getLogger(TransportFactory.class));
+    }
+
+    /** Tests call this directly to supply their own timeout and logger. */
+    TransportFactory(
+            Transport mode, ClusterIdPin pin, Executor executor, Timers timers, Duration connectTimeout, Logger log) {
         this.mode = mode;
+        this.pin = pin;
         this.executor = executor;
+        this.timers = timers;
+        this.connectTimeout = connectTimeout;
+        this.log = log;
     }
 
     /**
      * Opens the transport for one stream without blocking.
      *
      * @param channel the gRPC channel to the broker
-     * @param responses receives the responses and the end of the stream
-     * @return a stage that never fails
+     * @param responses receives the responses and the end of the stream, if the transport opens
+     * @return the transport, or a {@link MillraceException}
      */
     <OutT extends MessageLite, InT> CompletionStage<StreamTransport<OutT>> open(
             Channel channel,
@@ -77,116 +96,154 @@ public final class TransportFactory implements AutoCloseable {
             MethodDescriptor<OutT, InT> method,
             Parser<InT> parser,
             StreamObserver<InT> responses) {
-        Long timedOutAt = connectTimedOutAtNanos.get(broker);
-        if (mode == Transport.GRPC || (timedOutAt != null && System.nanoTime() - timedOutAt < SKIP_NATIVE_NANOS)) {
+        if (mode == Transport.GRPC || hasFallenBack(broker)) {
             return CompletableFuture.completedFuture(new GrpcTransport<>(method, channel, responses));
         }
-        return lookUpNativeEndpoint(channel)
-                .thenComposeAsync(result -> connect(broker, result, method, parser, responses), executor)
-                .handle((transport, failure) -> {
-                    if (failure == null) {
-                        return transport;
-                    }
-                    LOG.debug("No native connection to {}; falling back to gRPC", broker, failure);
-                    return new GrpcTransport<>(method, channel, responses);
-                });
+        Supplier<StreamTransport<OutT>> connect = () -> {
+            try {
+                NativeSocket socket = connect(channel, broker, String.valueOf(method.getBareMethodName()));
+                return start(new NativeTransport<OutT, InT>(socket, parser, responses));
+            } catch (ProtocolException e) {
+                fallBack(broker, e);
+                return new GrpcTransport<>(method, channel, responses);
+            } catch (IOException e) {
+                throw connectionFailed(broker, e);
+            }
+        };
+        try {
+            return CompletableFuture.supplyAsync(connect, executor);
+        } catch (RejectedExecutionException e) {
+            return CompletableFuture.failedFuture(RetryingCaller.closedError());
+        }
+    }
+
+    private boolean hasFallenBack(HostPort broker) {
+        Long atNanos = fellBackAtNanos.get(broker);
+        return atNanos != null && timers.nanoTime() - atNanos < FALLBACK_DURATION.toNanos();
     }
 
     /**
-     * Looks up the broker's native endpoint. Fails if the broker does not support the native protocol, as in an older
-     * version.
+     * Opens a native connection.
+     *
+     * @throws ProtocolException if the peer does not support the native protocol
+     * @throws IOException if the peer is unreachable
      */
-    private static CompletableFuture<GetNativeEndpointResponse> lookUpNativeEndpoint(Channel channel) {
-        CompletableFuture<GetNativeEndpointResponse> result = new CompletableFuture<>();
-        ClientCalls.asyncUnaryCall(
-                channel.newCall(
-                        MessageServiceGrpc.getGetNativeEndpointMethod(),
-                        CallOptions.DEFAULT.withDeadlineAfter(LOOKUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)),
-                GetNativeEndpointRequest.getDefaultInstance(),
-                new StreamObserver<GetNativeEndpointResponse>() {
-                    @Override
-                    public void onNext(GetNativeEndpointResponse response) {
-                        result.complete(response);
-                    }
-
-                    @Override
-                    public void onError(Throwable thrown) {
-                        result.completeExceptionally(thrown);
-                    }
-
-                    @Override
-                    public void onCompleted() {}
-                });
-        return result;
+    private NativeSocket connect(Channel channel, HostPort broker, String method) throws IOException {
+        try {
+            return connectOnce(broker, method);
+        } catch (ProtocolException | ConnectException e) {
+            throw e;
+        } catch (IOException e) {
+            if (mode == Transport.NATIVE || !respondsToGrpc(channel, broker)) {
+                throw e;
+            }
+        }
+        try {
+            return connectOnce(broker, method);
+        } catch (ProtocolException | ConnectException e) {
+            throw e;
+        } catch (IOException e) {
+            throw new ProtocolException("it responds to gRPC, but not to the native handshake");
+        }
     }
 
-    private <OutT extends MessageLite, InT> CompletionStage<StreamTransport<OutT>> connect(
-            HostPort broker,
-            GetNativeEndpointResponse endpoint,
-            MethodDescriptor<OutT, InT> method,
-            Parser<InT> parser,
-            StreamObserver<InT> responses) {
-        if (endpoint.getPort() == 0) {
-            return CompletableFuture.failedFuture(new IOException("the broker advertises no native port"));
+    private NativeSocket connectOnce(HostPort broker, String method) throws IOException {
+        NativeSocket socket = NativeSocket.connect(broker, connectTimeout);
+        try {
+            verify(socket.handshake(NativeHandshakeRequest.newBuilder()
+                    .setVersion(NativeHandshake.VERSION)
+                    .setMethod(method)
+                    .setClusterId(pin.clusterId())
+                    .build()));
+            return socket;
+        } catch (IOException | RuntimeException e) {
+            socket.close();
+            throw e;
         }
-        InetSocketAddress address = new InetSocketAddress(broker.host(), endpoint.getPort()); // may block on DNS
-        String name = String.valueOf(method.getBareMethodName());
-        CompletableFuture<StreamTransport<OutT>> established = new CompletableFuture<StreamTransport<OutT>>()
-                .orTimeout(CONNECT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-        EventLoop eventLoop = loop();
-        eventLoop.execute(() -> {
-            try {
-                NativeTransport<OutT, InT> result = new NativeTransport<>(
-                        eventLoop,
-                        address,
-                        endpoint.getIdentity(),
-                        name,
-                        parser,
-                        responses,
-                        RESPONSE_BYTES_MAX,
-                        established);
-                var unused = established.whenComplete((transport, failure) -> {
-                    if (failure != null) {
-                        result.close();
-                    }
-                });
-            } catch (IOException | RuntimeException e) {
-                established.completeExceptionally(e);
-            }
-        });
-        return established.whenComplete((transport, failure) -> {
-            if (failure instanceof TimeoutException) {
-                connectTimedOutAtNanos.put(broker, System.nanoTime());
-            }
-        });
     }
 
-    private synchronized EventLoop loop() {
-        EventLoop current = loop;
-        if (closed) {
-            throw new IllegalStateException("the client was closed");
+    private void verify(NativeHandshakeResponse response) throws ProtocolException {
+        if (response.hasError()) {
+            throw StatusTranslator.translate(response.getError());
         }
-        if (current == null) {
-            try {
-                current = new EventLoop(
-                        EventLoop.Tick.NONE, error -> LOG.atLevel(error instanceof Error ? Level.ERROR : Level.DEBUG)
-                                .setCause(error)
-                                .log("Native connection closed after an error"));
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
+        if (response.getVersion() != NativeHandshake.VERSION) {
+            throw new ProtocolException("it uses version " + Integer.toUnsignedString(response.getVersion())
+                    + ", and this client supports version " + NativeHandshake.VERSION);
+        }
+        MillraceException mismatch = pin.pinOrVerify(response.getClusterId());
+        if (mismatch != null) {
+            throw ClientErrors.notSent(mismatch);
+        }
+    }
+
+    private boolean respondsToGrpc(Channel channel, HostPort broker) {
+        try {
+            var unused = ClientCalls.blockingUnaryCall(
+                    channel,
+                    ClusterServiceGrpc.getGetHealthMethod(),
+                    CallOptions.DEFAULT.withDeadlineAfter(connectTimeout.toNanos(), TimeUnit.NANOSECONDS),
+                    GetHealthRequest.getDefaultInstance());
+            return true;
+        } catch (StatusRuntimeException e) {
+            return !StatusTranslator.translate(e, broker, false).errorCode().isConnectionError();
+        }
+    }
+
+    /** Records a fallback to gRPC, or throws if the mode does not allow one. */
+    private void fallBack(HostPort broker, ProtocolException reason) {
+        if (mode == Transport.NATIVE) {
+            throw new MillraceException(
+                    ErrorCode.PROTOCOL_MISMATCH,
+                    "cannot use the native protocol with " + broker + ": " + reason.getMessage()
+                            + "; if an HTTP/2 proxy is in between, set transport to auto or grpc",
+                    Map.of("address", broker.toString()),
+                    false,
+                    null,
+                    reason);
+        }
+        if (fellBackAtNanos.put(broker, timers.nanoTime()) == null) {
+            log.info(
+                    "Cannot use the native protocol with {}: {}. Falling back to gRPC, which uses more CPU time. If an"
+                            + " HTTP/2 proxy is in between, set transport to grpc to skip this attempt",
+                    broker,
+                    reason.getMessage());
+        }
+    }
+
+    private static MillraceException connectionFailed(HostPort broker, IOException cause) {
+        Status status = Status.UNAVAILABLE;
+        if (cause instanceof SocketTimeoutException) {
+            status = Status.DEADLINE_EXCEEDED.withCause(cause);
+        } else if (cause instanceof EOFException) {
+            status = status.withDescription("the connection was closed during the native handshake");
+        } else {
+            status = status.withCause(cause);
+        }
+        return StatusTranslator.translate(status.asException(), broker, false);
+    }
+
+    private <OutT extends MessageLite> StreamTransport<OutT> start(NativeTransport<OutT, ?> transport) {
+        openTransports.add(transport);
+        boolean started = false;
+        try {
+            if (closed) {
+                throw RetryingCaller.closedError();
             }
-            current.start("millrace-client-native-io");
-            loop = current;
+            transport.start(() -> openTransports.remove(transport));
+            started = true;
+            return transport;
+        } finally {
+            if (!started) {
+                openTransports.remove(transport);
+                transport.close();
+            }
         }
-        return current;
     }
 
     /** Closes all native connections. */
     @Override
-    public synchronized void close() {
+    public void close() {
         closed = true;
-        if (loop != null) {
-            loop.close();
-        }
+        openTransports.forEach(NativeTransport::close);
     }
 }

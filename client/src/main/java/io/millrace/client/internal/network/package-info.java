@@ -13,8 +13,8 @@
  * unreachable leader is avoided for one second, and its requests go through another broker. At most one metadata
  * request per topic is in flight.
  *
- * <p>Produce and fetch requests use a {@code RequestStream} over the native protocol where the broker offers it, and
- * otherwise over gRPC. All other requests use gRPC.
+ * <p>Produce and fetch requests use a {@code RequestStream} over the native protocol or gRPC, as
+ * {@code TransportFactory} decides. All other requests use gRPC.
  */
 @NullMarked
 package io.millrace.client.internal.network;

@@ -2,17 +2,20 @@ package io.millrace.client.internal.network;
 
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.protocol.v1.NativeHandshakeRequest;
+import io.millrace.protocol.v1.NativeHandshakeResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /** A native protocol listener for tests. It uses blocking sockets and adapts them to a gRPC stream service. */
 final class FakeNativeServer implements AutoCloseable {
@@ -21,23 +24,34 @@ final class FakeNativeServer implements AutoCloseable {
     }
 
     private final ServerSocket serverSocket = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
-    private final AtomicInteger connections = new AtomicInteger();
+    private final List<Socket> clients = new CopyOnWriteArrayList<>();
 
-    private FakeNativeServer() throws IOException {}
+    /** What the server does with a new connection. */
+    enum Behavior {
+        SERVE,
+        /** Sends an HTTP/2 SETTINGS frame, as an HTTP/2 proxy does. */
+        SEND_HTTP2,
+        DISCONNECT,
+        STAY_SILENT,
+        /** Completes the handshake, and then reads nothing. */
+        STOP_READING,
+        SEND_OVERSIZED_RESPONSE
+    }
+
+    volatile Behavior behavior = Behavior.SERVE;
+    volatile NativeHandshakeResponse handshakeResponse =
+            NativeHandshakeResponse.newBuilder().setVersion(1).build();
+    final List<NativeHandshakeRequest> handshakes = new CopyOnWriteArrayList<>();
 
     FakeNativeServer(Service service) throws IOException {
         start(() -> {
             while (true) {
                 Socket client = serverSocket.accept();
-                connections.incrementAndGet();
-                start(() -> serve(client, service));
+                clients.add(client);
+                Behavior current = behavior;
+                start(() -> serve(client, current, service));
             }
         });
-    }
-
-    /** Returns a server that accepts connections but never responds. */
-    static FakeNativeServer unresponsive() throws IOException {
-        return new FakeNativeServer();
     }
 
     int port() {
@@ -45,26 +59,48 @@ final class FakeNativeServer implements AutoCloseable {
     }
 
     int connections() {
-        return connections.get();
+        return clients.size();
     }
 
-    private static void serve(Socket client, Service service) throws IOException {
-        try (client) {
-            DataInputStream in = new DataInputStream(client.getInputStream());
-            DataOutputStream out = new DataOutputStream(client.getOutputStream());
-            if (!new String(in.readNBytes(in.readInt()), java.nio.charset.StandardCharsets.UTF_8)
-                    .equals("ProduceStream")) {
-                return;
+    private void serve(Socket client, Behavior current, Service service) throws IOException {
+        DataInputStream in = new DataInputStream(client.getInputStream());
+        DataOutputStream out = new DataOutputStream(client.getOutputStream());
+        if (!new String(in.readNBytes(4), StandardCharsets.US_ASCII).equals("MLRC")) {
+            client.close();
+            return;
+        }
+        handshakes.add(NativeHandshakeRequest.parseFrom(in.readNBytes(in.readInt())));
+        switch (current) {
+            case SERVE -> {
+                acceptHandshake(out);
+                serveRequests(in, service.open(new ResponseWriter(client, out)));
             }
-            out.writeInt(0);
-            StreamObserver<ProduceStreamRequest> requests = service.open(new ResponseWriter(client, out));
-            try {
-                while (true) {
-                    requests.onNext(ProduceStreamRequest.parseFrom(in.readNBytes(in.readInt())));
-                }
-            } catch (EOFException closedByClient) {
-                requests.onError(closedByClient);
+            case SEND_HTTP2 -> out.write(new byte[] {0, 0, 0, 4, 0, 0, 0, 0, 0});
+            case DISCONNECT -> client.close();
+            case STAY_SILENT -> {}
+            case STOP_READING -> acceptHandshake(out);
+            case SEND_OVERSIZED_RESPONSE -> {
+                acceptHandshake(out);
+                in.skipNBytes(in.readInt());
+                out.writeInt(TransportFactory.RESPONSE_BYTES_MAX + 1);
             }
+        }
+    }
+
+    private void acceptHandshake(DataOutputStream out) throws IOException {
+        NativeHandshakeResponse response = handshakeResponse;
+        out.writeBytes("MLRC");
+        out.writeInt(response.getSerializedSize());
+        response.writeTo(out);
+    }
+
+    private static void serveRequests(DataInputStream in, StreamObserver<ProduceStreamRequest> requests) {
+        try {
+            while (true) {
+                requests.onNext(ProduceStreamRequest.parseFrom(in.readNBytes(in.readInt())));
+            }
+        } catch (IOException closedByClient) {
+            requests.onError(closedByClient);
         }
     }
 
@@ -100,7 +136,7 @@ final class FakeNativeServer implements AutoCloseable {
     }
 
     private static void start(Work work) {
-        ClientThreads.named("link-server")
+        ClientThreads.named("fake-native-server")
                 .newThread(() -> {
                     try {
                         work.run();
@@ -114,5 +150,8 @@ final class FakeNativeServer implements AutoCloseable {
     @Override
     public void close() throws IOException {
         serverSocket.close();
+        for (Socket client : clients) {
+            client.close();
+        }
     }
 }

@@ -13,6 +13,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.FakeCluster;
+import io.millrace.client.TestTimers;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
@@ -22,8 +23,6 @@ import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamResponse;
-import io.millrace.protocol.v1.GetNativeEndpointRequest;
-import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
@@ -62,8 +61,8 @@ class RequestStreamTest {
     private final List<Boolean> reached = new CopyOnWriteArrayList<>();
     private final CountDownLatch cancelled = new CountDownLatch(1);
     private final boolean nativeProtocol;
-    private volatile String identity = "";
-    private final TransportFactory transports = new TransportFactory(Transport.AUTO, threads);
+    private final TestTimers timers = new TestTimers();
+    private final TransportFactory transports;
     private FakeNativeServer nativeServer;
     private Server server;
     private ManagedChannel channel;
@@ -71,6 +70,8 @@ class RequestStreamTest {
 
     RequestStreamTest(boolean nativeProtocol) {
         this.nativeProtocol = nativeProtocol;
+        this.transports = new TransportFactory(
+                nativeProtocol ? Transport.NATIVE : Transport.GRPC, new ClusterIdPin(""), threads, timers);
     }
 
     @BeforeEach
@@ -80,7 +81,7 @@ class RequestStreamTest {
                 .addService(new ScriptedService())
                 .build()
                 .start();
-        HostPort address = new HostPort("127.0.0.1", server.getPort());
+        HostPort address = new HostPort("127.0.0.1", nativeProtocol ? nativeServer.port() : server.getPort());
         channel = NettyChannelBuilder.forAddress(address.host(), address.port())
                 .usePlaintext()
                 .build();
@@ -104,6 +105,7 @@ class RequestStreamTest {
     @AfterEach
     void close() throws IOException {
         transports.close();
+        timers.close();
         nativeServer.close();
         channel.shutdownNow();
         server.shutdownNow();
@@ -111,20 +113,6 @@ class RequestStreamTest {
     }
 
     private final class ScriptedService extends MessageServiceGrpc.MessageServiceImplBase {
-        @Override
-        public void getNativeEndpoint(
-                GetNativeEndpointRequest request, StreamObserver<GetNativeEndpointResponse> observer) {
-            if (nativeProtocol) {
-                observer.onNext(GetNativeEndpointResponse.newBuilder()
-                        .setPort(nativeServer.port())
-                        .setIdentity(identity)
-                        .build());
-                observer.onCompleted();
-            } else {
-                super.getNativeEndpoint(request, observer); // behave like a broker without the native protocol
-            }
-        }
-
         @Override
         public StreamObserver<ProduceStreamRequest> produceStream(StreamObserver<ProduceStreamResponse> observer) {
             responses.complete(observer);
@@ -332,48 +320,6 @@ class RequestStreamTest {
             }
         });
         assertThat(done).containsExactly("cancelled");
-    }
-
-    @Test
-    void fallsBackToGrpcIfTheNativePortIsUnreachable() throws Exception {
-        assumeThat(nativeProtocol).isTrue();
-        assertThat(send(1, LONG)).isNotDone();
-        arrived.take();
-        assertThat(nativeServer.connections()).isEqualTo(1);
-        for (boolean unresponsive : new boolean[] {true, false}) {
-            nativeServer.close();
-            if (unresponsive) {
-                nativeServer = FakeNativeServer.unresponsive();
-            }
-            CompletableFuture<ProduceResponse> sent = produceStream(
-                            channel, new HostPort("127.0.0.1", server.getPort()))
-                    .send(request(2), LONG);
-            assertThat(arrived.take().getRequest().getPartition()).isEqualTo(2);
-            assertThat(sent).isNotDone();
-        }
-    }
-
-    /** With port mapping, the advertised port may lead to another cluster. */
-    @Test
-    void fallsBackToGrpcIfTheNativePortBelongsToAnotherBroker() {
-        assumeThat(nativeProtocol).isTrue();
-        identity = "another";
-        var kind = RequestStream.Kind.PRODUCE;
-        HostPort address = new HostPort("127.0.0.1", server.getPort());
-        StreamTransport<ProduceStreamRequest> transport = transports
-                .open(channel, address, kind.method(), kind.parser(), new StreamObserver<>() {
-                    @Override
-                    public void onNext(ProduceStreamResponse response) {}
-
-                    @Override
-                    public void onError(Throwable thrown) {}
-
-                    @Override
-                    public void onCompleted() {}
-                })
-                .toCompletableFuture()
-                .join();
-        assertThat(transport).isInstanceOf(GrpcTransport.class);
     }
 
     /** Returns a stream that never sends its requests and gets its responses from the test. */

@@ -1,7 +1,6 @@
 package io.millrace.partition.raft.log;
 
 import io.millrace.partition.raft.log.segment.Segment;
-import io.millrace.protocol.net.FrameTail;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -18,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * but are not kept in memory. A slice can be sent once. The sender {@linkplain #open opens} it first and closes it
  * afterwards. While it is open, the segment stays readable even if it is deleted.
  */
-public final class FileSlice implements FrameTail, Closeable {
+public final class FileSlice implements Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(FileSlice.class);
 
     record Range(long position, int bytes) {}
@@ -34,6 +33,7 @@ public final class FileSlice implements FrameTail, Closeable {
 
     private final AtomicReference<ReadHandleCache.@Nullable Handle> openHandle = new AtomicReference<>();
 
+    private int sentBytes;
     private int rangeIndex;
     private int sentBytesOfRange;
 
@@ -84,9 +84,13 @@ public final class FileSlice implements FrameTail, Closeable {
         return openHandle.get() != null;
     }
 
-    @Override
     public int sizeBytes() {
         return sizeBytes;
+    }
+
+    /** Returns the number of bytes that {@link #sendTo} has sent so far. */
+    public int sentBytes() {
+        return sentBytes;
     }
 
     public long baseOffset() {
@@ -97,7 +101,7 @@ public final class FileSlice implements FrameTail, Closeable {
         return nextOffset;
     }
 
-    @Override
+    /** Sends as many of the remaining bytes as the socket accepts, and returns whether all bytes have been sent. */
     public boolean sendTo(WritableByteChannel socket) throws IOException {
         ReadHandleCache.Handle handle = openHandle.get();
         if (handle == null) {
@@ -113,6 +117,7 @@ public final class FileSlice implements FrameTail, Closeable {
                 }
                 return false;
             }
+            sentBytes += sent;
             sentBytesOfRange += sent;
             if (sentBytesOfRange == range.bytes()) {
                 rangeIndex++;

@@ -1,0 +1,220 @@
+package io.millrace.broker.listener.stream;
+
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.partition.raft.log.FileSlice;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The send queue of one native connection. It holds at most one response for each request in flight.
+ *
+ * <p>Responses wait on the heap, where the API accounts for the large ones. The writer copies them into one direct
+ * buffer at a time, so small responses share a system call and a slow client holds little direct memory. While the
+ * socket is full, that buffer and the queue are charged to the port's memory pool. A client that reads nothing for the
+ * receive timeout is disconnected.
+ *
+ * <p>{@link #send} is thread-safe. Everything else runs on the connection's event loop.
+ */
+final class ResponseWriter {
+    static final int CHUNK_BYTES_MAX = 128 * 1024;
+
+    /** Limits how long one connection can occupy its event loop. */
+    private static final int CONSECUTIVE_WRITES_MAX = 16;
+    /** An estimate of the heap that a small response occupies. */
+    private static final int RESPONSE_OVERHEAD_BYTES = 512;
+
+    private final Channel channel;
+    private final ClientConnection connection;
+    private final IntConsumer onWritten;
+
+    private final Queue<ResponseFrame> submitted = new ConcurrentLinkedQueue<>();
+    private final AtomicBoolean scheduled = new AtomicBoolean();
+
+    /** The responses that are not completely written, in order. */
+    private final Queue<ResponseFrame> queue = new ArrayDeque<>();
+    /** The heap bytes in the queue that have not been copied to a chunk. */
+    private long uncopiedBytes;
+
+    // The write in progress
+    private int chunkBytes;
+    private int responsesInChunk;
+    private @Nullable FileSlice files;
+    private boolean blocked;
+
+    private @Nullable Future<?> stallTimer;
+    private ReceiveMemoryPool.@Nullable Account account;
+    private long chargedBytes;
+
+    /** Creates a writer that passes the number of completely written responses to {@code onWritten}. */
+    ResponseWriter(Channel channel, ClientConnection connection, IntConsumer onWritten) {
+        this.channel = channel;
+        this.connection = connection;
+        this.onWritten = onWritten;
+    }
+
+    /** Queues a response, and releases it when it has been written or the connection is closed. */
+    void send(ResponseFrame response) {
+        submitted.add(response);
+        schedule();
+    }
+
+    private void schedule() {
+        if (!scheduled.getAndSet(true)) {
+            try {
+                channel.eventLoop().execute(this::run);
+            } catch (RejectedExecutionException e) {
+                scheduled.set(false); // The broker is shutting down and has closed the connection.
+                releaseAll(submitted);
+            }
+        }
+    }
+
+    private void run() {
+        scheduled.set(false);
+        for (ResponseFrame response = submitted.poll(); response != null; response = submitted.poll()) {
+            queue.add(response);
+            uncopiedBytes += response.remainingBytes();
+        }
+        try {
+            for (int writes = 0; !blocked && !queue.isEmpty() && channel.isOpen(); writes++) {
+                if (writes == CONSECUTIVE_WRITES_MAX) {
+                    schedule();
+                    return;
+                }
+                writeChunk();
+            }
+        } catch (RuntimeException | OutOfMemoryError e) {
+            channel.pipeline().fireExceptionCaught(e);
+        }
+        if (!channel.isOpen()) {
+            close();
+        } else if (blocked) {
+            chargeBacklog();
+        }
+    }
+
+    private void writeChunk() {
+        ByteBuf chunk = channel.alloc().ioBuffer((int) Math.min(CHUNK_BYTES_MAX, uncopiedBytes));
+        responsesInChunk = 0;
+        files = null;
+        for (ResponseFrame response : queue) {
+            response.copyTo(chunk);
+            if (response.remainingBytes() > 0) {
+                break;
+            }
+            responsesInChunk++;
+            files = response.files();
+            if (files != null) {
+                break;
+            }
+        }
+        chunkBytes = chunk.capacity();
+        uncopiedBytes -= chunk.readableBytes();
+        ChannelFuture write = channel.write(chunk);
+        if (files != null) {
+            write = channel.write(new FileSliceRegion(files));
+        }
+        channel.flush();
+        if (write.isDone()) {
+            onChunkWritten(write);
+        } else {
+            awaitSocket(write);
+        }
+    }
+
+    private void onChunkWritten(ChannelFuture write) {
+        if (!write.isSuccess()) {
+            var unused = channel.close();
+        } else if (responsesInChunk > 0 && channel.isOpen()) {
+            for (int i = 0; i < responsesInChunk; i++) {
+                queue.remove().release();
+            }
+            onWritten.accept(responsesInChunk);
+        }
+    }
+
+    private void awaitSocket(ChannelFuture write) {
+        blocked = true;
+        startStallTimer();
+        var unused = write.addListener(done -> {
+            blocked = false;
+            stopWaiting();
+            onChunkWritten(write);
+            schedule();
+        });
+    }
+
+    /** A file slice can be much larger than a chunk, so sending a part of it counts as progress. */
+    private void startStallTimer() {
+        int sentBefore = fileBytesSent();
+        long timeoutMillis = connection.receiveTimeout().toMillis();
+        Runnable check = () -> {
+            if (fileBytesSent() > sentBefore) {
+                startStallTimer();
+            } else {
+                connection.close(
+                        CloseCause.SEND_TIMEOUT,
+                        "it has not read its responses for " + timeoutMillis + " ms (millrace.client.receive-timeout)");
+            }
+        };
+        stallTimer = channel.eventLoop().schedule(check, timeoutMillis, TimeUnit.MILLISECONDS);
+    }
+
+    private int fileBytesSent() {
+        return files == null ? 0 : files.sentBytes();
+    }
+
+    private void chargeBacklog() {
+        if (account == null) {
+            account = connection.receiveMemory().open(connection.remoteAddress().getAddress(), this::onEvicted);
+        }
+        long additionalBytes = chunkBytes + (long) queue.size() * RESPONSE_OVERHEAD_BYTES - chargedBytes;
+        if (additionalBytes > 0) {
+            chargedBytes += additionalBytes;
+            if (!account.charge(additionalBytes)) {
+                onEvicted();
+            }
+        }
+    }
+
+    private void onEvicted() {
+        connection.close(
+                CloseCause.MEMORY_LIMIT, "it has unread responses, and millrace.client.receive-memory is used up");
+    }
+
+    private void stopWaiting() {
+        if (stallTimer != null) {
+            stallTimer.cancel(false);
+            stallTimer = null;
+        }
+        if (account != null) {
+            account.close();
+            account = null;
+            chargedBytes = 0;
+        }
+    }
+
+    /** Releases the queued responses, because the connection is closed. Idempotent. */
+    void close() {
+        stopWaiting();
+        releaseAll(queue);
+    }
+
+    private static void releaseAll(Queue<ResponseFrame> responses) {
+        for (ResponseFrame response = responses.poll(); response != null; response = responses.poll()) {
+            response.release();
+        }
+    }
+}
