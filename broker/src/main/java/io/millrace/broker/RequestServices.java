@@ -73,7 +73,6 @@ final class RequestServices {
                 new GroupCoordinatorClient(topics::metadata, gateway, topicChanges, core.groupLimits());
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
-        registerGauges(gateway, responseMemory, health, groups);
 
         Apis.Backend backend = new Apis.Backend(
                 resources.dataDirectory()::clusterId,
@@ -92,6 +91,7 @@ final class RequestServices {
                 shared.clocks()::latestMillis,
                 resources.metrics().requests()::recordError);
         Apis apis = Apis.create(liveSettings, backend, system.executionContext());
+        registerGauges(gateway, apis, health, groups);
         ManagementBackend.Components httpBackend = new ManagementBackend.Components(
                 settings.brokerId(),
                 resources.readiness(),
@@ -160,10 +160,7 @@ final class RequestServices {
     }
 
     private void registerGauges(
-            PartitionGateway gateway,
-            ResponseMemoryPool responseMemory,
-            HealthService health,
-            GroupCoordinatorClient groups) {
+            PartitionGateway gateway, Apis apis, HealthService health, GroupCoordinatorClient groups) {
         BrokerGauges.Sources sources = new BrokerGauges.Sources(
                 settings.brokerId(),
                 Version.TEXT,
@@ -172,7 +169,8 @@ final class RequestServices {
                 shared.leaders(),
                 shared.liveness()::isAlive,
                 gateway,
-                responseMemory::bytes,
+                apis.responseMemory()::bytes,
+                apis.consume()::streamCount,
                 shared.caches()::sizeBytes,
                 shared.openLogs(),
                 settings.diskReserve(),

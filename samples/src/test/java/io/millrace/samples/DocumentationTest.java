@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DocumentationTest {
     private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
     /** Build output and the quickstart's data. */
-    private static final Set<String> IGNORED_DIRECTORIES = Set.of("target", "data");
+    private static final Set<String> IGNORED_DIRECTORIES = Set.of("target", "data", "node_modules");
 
     private static final Pattern CODE_BLOCK = Pattern.compile("(?ms)^ *```.*?^ *```");
     private static final Pattern CODE_SPAN = Pattern.compile("`[^`\\n]*`");

@@ -2,6 +2,7 @@ package io.millrace.broker.api;
 
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterApi;
+import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.memory.RequestMemoryPool;
@@ -41,6 +42,7 @@ public record Apis(
         ProduceApi produce,
         FetchApi fetch,
         GroupApi groups,
+        ConsumeApi consume,
         AdminApi admin,
         ClusterApi cluster,
         ExceptionMapper errors,
@@ -123,6 +125,8 @@ public record Apis(
                 backend.health(),
                 settings.diskReserve(),
                 backend.disk());
-        return new Apis(produce, fetch, groups, admin, cluster, errors, backend.responseMemory(), backend.clusterId());
+        ConsumeApi consume = new ConsumeApi(backend.topics(), groups, fetch, errors);
+        return new Apis(
+                produce, fetch, groups, consume, admin, cluster, errors, backend.responseMemory(), backend.clusterId());
     }
 }

@@ -158,6 +158,9 @@ public sealed interface ApiError {
 
     record RequestTimedOut() implements ApiError {}
 
+    /** The client of a {@code Consume} stream has neither committed nor read for its processing timeout. */
+    record ConsumerStalled(int timeoutMillis) implements ApiError {}
+
     record UnknownGroup(String group) implements ApiError {}
 
     record UnknownMember(String group, String memberId) implements ApiError {}

@@ -109,6 +109,11 @@ public final class FetchApi {
 
     /** Fetches once. The response is charged to the context's account until that is closed. */
     public CompletionStage<FetchResponse> fetch(FetchRequest request, ReadContext context) {
+        return fetchReserved(request, context).thenApply(OutboundResponse::message);
+    }
+
+    /** Fetches once. The response is charged to the context's account until its {@code onSent} is called. */
+    public CompletionStage<OutboundResponse<FetchResponse>> fetchReserved(FetchRequest request, ReadContext context) {
         ReadLimits limits = ReadLimits.of(request, bytesMax);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         try {
@@ -122,8 +127,7 @@ public final class FetchApi {
                         if (thrown != null) {
                             reservation.release();
                         }
-                    })
-                    .thenApply(OutboundResponse::message);
+                    });
         } catch (RuntimeException e) {
             reservation.release();
             throw e;

@@ -112,6 +112,11 @@ public final class ReadContext {
     /** Releases the memory and cancels all requests in flight, because the call has ended. */
     public void close() {
         memory.close();
+        cancelRequests();
+    }
+
+    /** Cancels all requests in flight. Responses that are waiting to be sent stay charged. */
+    public void cancelRequests() {
         Set.copyOf(inFlight).forEach(PartitionCall::cancel);
     }
 }

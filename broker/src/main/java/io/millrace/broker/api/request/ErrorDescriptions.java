@@ -371,6 +371,14 @@ public final class ErrorDescriptions {
                     .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("problem", f.problem());
+        } else if (apiError instanceof ApiError.ConsumerStalled f) {
+            return description(
+                            Code.DEADLINE_EXCEEDED,
+                            ErrorReason.REQUEST_TIMED_OUT,
+                            "the consumer was removed from its group because it did not commit its records or read the"
+                                    + " stream for " + f.timeoutMillis() + " ms; commit more often, or increase"
+                                    + " processing_timeout_millis")
+                    .retryAfter(OVERLOAD_RETRY_DELAY);
         } else if (apiError instanceof ApiError.RequestTimedOut) {
             return description(
                             Code.DEADLINE_EXCEEDED,

@@ -90,6 +90,7 @@ final class GroupJson {
             Map.entry("disk-full", ApiError.DiskFull.class),
             Map.entry("not-enough-replicas", ApiError.NotEnoughReplicas.class),
             Map.entry("replica-failed", ApiError.ReplicaFailed.class),
+            Map.entry("consumer-stalled", ApiError.ConsumerStalled.class),
             Map.entry("request-timed-out", ApiError.RequestTimedOut.class),
             Map.entry("unknown-group", ApiError.UnknownGroup.class),
             Map.entry("unknown-member", ApiError.UnknownMember.class),

@@ -1,9 +1,14 @@
 package io.millrace.broker.listener.grpc;
 
+import akka.NotUsed;
 import akka.grpc.javadsl.Metadata;
+import akka.stream.javadsl.Source;
+import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
+import io.millrace.protocol.v1.ConsumeRequest;
+import io.millrace.protocol.v1.ConsumeResponse;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteGroupResponse;
 import io.millrace.protocol.v1.DescribeGroupRequest;
@@ -21,12 +26,21 @@ import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
 import java.util.concurrent.CompletionStage;
 
-/** The gRPC codec for {@link GroupApi}. */
+/** The gRPC codec for {@link GroupApi} and {@link ConsumeApi}. */
 final class GroupGrpcService implements GroupServicePowerApi {
     private final GroupApi api;
+    private final ConsumeApi consumeApi;
+    private final CallMemoryRegistry accounts;
 
-    GroupGrpcService(GroupApi api) {
+    GroupGrpcService(GroupApi api, ConsumeApi consumeApi, CallMemoryRegistry accounts) {
         this.api = api;
+        this.consumeApi = consumeApi;
+        this.accounts = accounts;
+    }
+
+    @Override
+    public Source<ConsumeResponse, NotUsed> consume(Source<ConsumeRequest, NotUsed> requests, Metadata metadata) {
+        return consumeApi.consume(requests, CallContexts.of(metadata), accounts.accountOf(metadata));
     }
 
     @Override

@@ -9,6 +9,7 @@ import akka.stream.SystemMaterializer;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.grpc.transport.GrpcMethod;
@@ -50,6 +51,7 @@ public final class GrpcServer implements ClientProtocol {
     private final CallMemoryRegistry accounts;
     private final ClusterIdFilter clusterIdFilter;
     private final MessageGrpcService messages;
+    private final ConsumeApi consume;
     private final HealthGrpcService health;
     private final GrpcTransport transport;
 
@@ -65,6 +67,7 @@ public final class GrpcServer implements ClientProtocol {
         this.clusterIdFilter = new ClusterIdFilter(apis.clusterId());
         this.messages = new MessageGrpcService(
                 apis, accounts, live.get().clientListener().inFlightRequestsMax());
+        this.consume = apis.consume();
         this.health = new HealthGrpcService(
                 ready, Set.of(MessageService.name, ClusterService.name, AdminService.name, GroupService.name));
 
@@ -79,7 +82,8 @@ public final class GrpcServer implements ClientProtocol {
                 AdminServicePowerApiHandlerFactory.create(new AdminGrpcService(apis.admin()), errors, system)));
         methods.addAll(methodsOf(
                 GroupService.description,
-                GroupServicePowerApiHandlerFactory.create(new GroupGrpcService(apis.groups()), errors, system)));
+                GroupServicePowerApiHandlerFactory.create(
+                        new GroupGrpcService(apis.groups(), consume, accounts), errors, system)));
         methods.addAll(health.methods(errors, system));
         methods.addAll(ReflectionGrpcService.methods(
                 List.of(
@@ -164,6 +168,6 @@ public final class GrpcServer implements ClientProtocol {
         CompletionStage<Void> drained = transport.drain();
         messages.stop();
         health.stop();
-        return drained;
+        return drained.runAfterBoth(consume.stop(), () -> {});
     }
 }

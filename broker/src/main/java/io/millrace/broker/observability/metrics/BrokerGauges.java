@@ -26,6 +26,7 @@ import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -41,6 +42,7 @@ public final class BrokerGauges {
             IntPredicate alive,
             PartitionGateway gateway,
             LongSupplier responseBytes,
+            IntSupplier consumeStreams,
             LongSupplier cacheBytes,
             OpenLogs logs,
             DiskReserve diskReserve,
@@ -84,6 +86,10 @@ public final class BrokerGauges {
                 "millrace.response.buffer.bytes",
                 "Memory reserved for responses that are being built or have not been sent yet, in bytes.",
                 () -> sources.responseBytes().getAsLong());
+        gauge(
+                "millrace.consume.streams",
+                "Open Consume streams, on which this broker is a group member on behalf of a client.",
+                () -> sources.consumeStreams().getAsInt());
         gauge(
                 "millrace.log.cache.bytes",
                 "Bytes of recent log entries cached in memory for followers and for consumers at the end "

@@ -21,8 +21,8 @@ class GroupJsonTest {
             """;
     private static final String ERROR_IDS =
             """
-            broker-not-ready compression-not-allowed controller-unavailable coordinator-unavailable corrupt-batch
-            disk-full duplicate-too-old empty-batch fenced-member-epoch group-full group-not-empty
+            broker-not-ready compression-not-allowed consumer-stalled controller-unavailable coordinator-unavailable
+            corrupt-batch disk-full duplicate-too-old empty-batch fenced-member-epoch group-full group-not-empty
             inconsistent-cluster-id instance-id-in-use internal-error invalid-partitions invalid-record
             invalid-replication-factor invalid-request invalid-topic-name leader-not-transferred message-too-large
             messages-rejected no-leader not-enough-replicas offset-beyond-log-end offset-out-of-range

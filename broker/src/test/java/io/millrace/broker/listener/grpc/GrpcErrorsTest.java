@@ -260,6 +260,7 @@ class GrpcErrorsTest {
                         "topic",
                         "partition",
                         "problem"),
+                row(new ApiError.ConsumerStalled(1), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
                 row(new ApiError.RequestTimedOut(), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
                 row(new ApiError.UnknownGroup("g"), Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, false, "group"),
                 row(
