@@ -45,7 +45,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
     static BrokerListeners open(BrokerSettings settings, Supplier<String> clusterId) {
         ConnectionLimits limits =
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
-        PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits::admitReplication);
+        PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax());
         return new BrokerListeners(peers, new ClientListener(limits.clients()), limits);
     }
 

@@ -10,16 +10,15 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.storage.StartupException;
+import io.millrace.partition.hosting.BrokerRole;
 import io.millrace.partition.raft.transport.PeerConnections;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -38,34 +37,36 @@ public final class ReplicationNetwork {
      * deduplication, however, the remaining records may grow to their decompressed size.
      */
     private static final int FRAME_BYTES_MAX = 80 << 20;
+    /** Brokers send their handshake at once, so even a large cluster has few connections without one. */
+    private static final int HANDSHAKES_MAX = 512;
 
     private ReplicationNetwork() {}
 
     /**
      * Binds the replication port.
      *
+     * @param descriptorsMax the share of the file descriptor limit for connections to this port
      * @throws StartupException if the port is unavailable
      */
-    public static PeerConnections open(
-            BrokerSettings settings, Supplier<String> clusterId, Predicate<SocketChannel> admission) {
+    public static PeerConnections open(BrokerSettings settings, Supplier<String> clusterId, long descriptorsMax) {
         BrokerSettings.Cluster cluster = settings.cluster();
         InetSocketAddress listen = new InetSocketAddress(cluster.bind().host(), cluster.bindReplicationPort());
         String outboundHost = settings.akka().getString(OUTBOUND_HOST);
+        // The largest entry must fit, or it could never be replicated.
+        long largestFrameBytes = settings.decompressedBytesMax() + settings.decompressedBytesMax() / 4L;
+        PeerConnections.Limits limits = new PeerConnections.Limits(
+                FRAME_BYTES_MAX,
+                QUEUE_BYTES_MAX,
+                Math.max(cluster.receiveBytesMax(), largestFrameBytes),
+                cluster.receiveTimeout(),
+                (int) Math.max(1, Math.min(HANDSHAKES_MAX, descriptorsMax)));
         try {
-            PeerConnections connections = PeerConnections.open(new PeerConnections.Settings(
+            return PeerConnections.open(new PeerConnections.Settings(
                     listen,
                     Optional.of(outboundHost).filter(host -> !host.isEmpty()),
                     cluster.name() + "@" + cluster.address(),
                     clusterId,
-                    FRAME_BYTES_MAX,
-                    QUEUE_BYTES_MAX,
-                    admission));
-            if (cluster.bindReplicationPort() == 0 && settings.needsPort(connections.port())) {
-                try (connections) { // hold this port until another one is bound
-                    return open(settings, clusterId, admission);
-                }
-            }
-            return connections;
+                    limits));
         } catch (IOException e) {
             throw new StartupException(
                     "millrace.cluster.replication-port: cannot listen on " + listen + ": " + e.getMessage(), e);
@@ -89,11 +90,7 @@ public final class ReplicationNetwork {
                     .onMessage(ClusterEvent.MemberUp.class, up -> {
                         Member member = up.member();
                         if (!member.uniqueAddress().equals(cluster.selfMember().uniqueAddress())) {
-                            portOf(member)
-                                    .ifPresent(port -> connections.addPeer(
-                                            member.address().hostPort(),
-                                            InetSocketAddress.createUnresolved(
-                                                    member.address().getHost().orElseThrow(), port)));
+                            addPeer(connections, member);
                         }
                         return Behaviors.same();
                     })
@@ -104,6 +101,18 @@ public final class ReplicationNetwork {
                     .onAnyMessage(other -> Behaviors.same())
                     .build();
         });
+    }
+
+    private static void addPeer(PeerConnections connections, Member member) {
+        OptionalInt port = portOf(member);
+        OptionalInt brokerId = BrokerRole.brokerIn(member.getRoles());
+        if (port.isPresent() && brokerId.isPresent()) {
+            String host = member.address().getHost().orElseThrow();
+            connections.addPeer(
+                    member.address().hostPort(),
+                    brokerId.getAsInt(),
+                    InetSocketAddress.createUnresolved(host, port.getAsInt()));
+        }
     }
 
     /** Returns a member's replication port, or empty if its version has none. */

@@ -10,6 +10,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.error.ApiError;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.raft.transport.ArterySendWindows;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.time.Duration;
@@ -35,6 +36,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  state     event                                result
  *  waiting   a leader is ready                    sent
+ *  waiting   send window to that broker is full   waiting
  *  waiting   deadline                             no leader
  *  sent      response                             success or error, as the leader reports
  *  sent      "not leader"                         waiting
@@ -43,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  */
 public final class RequestRouter extends AbstractBehavior<RequestRouter.Command> {
-    /** The retry delay after a "not leader" response while the directory knows no other leader. */
+    /** The retry delay after a "not leader" response while the directory knows no other leader, and after a full send window. */
     static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
     public sealed interface Command {}
@@ -115,6 +117,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private final IntFunction<Optional<String>> clientAddressOf;
     private final LongSupplier clockMillis;
     private final ActorRef<PartitionReply> replies;
+    private final ArterySendWindows windows;
 
     private final Map<Long, Pending> pending = new HashMap<>();
     private final Map<PartitionCall, Pending> byCall = new HashMap<>();
@@ -157,6 +160,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         this.localReplicas = localReplicas;
         this.clientAddressOf = clientAddressOf;
         this.clockMillis = clockMillis;
+        this.windows = ArterySendWindows.get(context.getSystem());
         this.replies = context.messageAdapter(PartitionReply.class, Replied::new);
         directory.tell(new LeaderDirectory.Subscribe(
                 context.messageAdapter(LeaderChanged.class, changed -> new Changed(changed.partition()))));
@@ -273,7 +277,13 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         ActorRef<PartitionCommand> leader = readyLeader(key);
         if (leader != null && !leader.equals(rejectedBy)) {
             sendWaiting(key);
-        } else if (leader != null && !timers.isTimerActive(key)) {
+        } else if (leader != null) {
+            scheduleRetry(key);
+        }
+    }
+
+    private void scheduleRetry(PartitionKey key) {
+        if (!timers.isTimerActive(key)) {
             timers.startSingleTimer(key, new Retry(key), RETRY_DELAY);
         }
     }
@@ -383,7 +393,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             partitionQueue.leader = null;
             for (Pending request : partitionQueue.requests.values()) {
                 if (request.sentTo == null) {
-                    send(partitionQueue, request, leader, now);
+                    if (!send(partitionQueue, request, leader, now)) {
+                        return;
+                    }
                 } else if (!request.sentTo.equals(leader)) {
                     return; // the old leader may still reject it, and it must then be resent first
                 }
@@ -399,11 +411,26 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         }
     }
 
-    private void send(
+    /** Returns false if too many bytes are queued for the leader's broker. The request then keeps waiting. */
+    private boolean send(
             PartitionQueue partitionQueue, Pending request, ActorRef<PartitionCommand> leader, long nowMillis) {
+        PartitionCommand command = request.call.request().command(request.id, nowMillis, replies);
+        if (!windows.tryTell(leader, command, payloadBytes(command))) {
+            scheduleRetry(request.call.target().key());
+            return false;
+        }
         request.sentTo = leader;
         partitionQueue.waiting--;
-        leader.tell(request.call.request().command(request.id, nowMillis, replies));
+        return true;
+    }
+
+    private static int payloadBytes(PartitionCommand command) {
+        if (command instanceof PartitionCommand.Produce produce) {
+            return produce.sizeBytes();
+        }
+        return command instanceof PartitionCommand.Coordinate coordinate
+                ? coordinate.request().sizeBytes()
+                : 0;
     }
 
     private @Nullable ActorRef<PartitionCommand> readyLeader(PartitionKey key) {

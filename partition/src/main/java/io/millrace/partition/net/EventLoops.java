@@ -64,8 +64,13 @@ public final class EventLoops {
     public static void run(EventExecutor loop, Runnable task) {
         if (loop.inEventLoop()) {
             task.run();
-            return;
+        } else {
+            submit(loop, task);
         }
+    }
+
+    /** Queues a task on an event loop, unless the loop has shut down. */
+    public static void submit(EventExecutor loop, Runnable task) {
         try {
             loop.execute(task);
         } catch (RejectedExecutionException e) {

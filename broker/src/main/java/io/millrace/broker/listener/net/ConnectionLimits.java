@@ -26,7 +26,7 @@ public final class ConnectionLimits extends Setup {
     private final ClientConnectionRegistry clients;
     private final Limit http;
     private final Limit cluster;
-    private final Limit replication;
+    private final long replicationConnectionsMax;
 
     /**
      * Creates the limits.
@@ -39,7 +39,7 @@ public final class ConnectionLimits extends Setup {
         this.clients = new ClientConnectionRegistry(settings.clientListener().limits(), total / 4);
         this.http = new Limit("millrace.http.port", total / 16);
         this.cluster = new Limit("millrace.cluster.port", total / 16);
-        this.replication = new Limit("millrace.cluster.replication-port", total / 16);
+        this.replicationConnectionsMax = total / 16;
     }
 
     /** Returns the connections of the client port, which enforce its share. */
@@ -47,9 +47,9 @@ public final class ConnectionLimits extends Setup {
         return clients;
     }
 
-    /** Counts a new connection to the replication port. Returns false if the caller must close it. */
-    public boolean admitReplication(SocketChannel connection) {
-        return replication.admit(connection);
+    /** Returns the share of the replication port, which enforces it by closing connections without a handshake. */
+    public long replicationConnectionsMax() {
+        return replicationConnectionsMax;
     }
 
     /** Counts a new connection to one of the ports that Akka serves. Returns false if the caller must close it. */
@@ -62,7 +62,7 @@ public final class ConnectionLimits extends Setup {
     public List<String> reached() {
         return Stream.concat(
                         Stream.of(clients.limitReached()),
-                        Stream.of(http, cluster, replication).map(Limit::describeIfReached))
+                        Stream.of(http, cluster).map(Limit::describeIfReached))
                 .flatMap(Optional::stream)
                 .toList();
     }

@@ -20,6 +20,7 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.transport.PeerConnections;
+import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.protocol.TopicName;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -105,8 +106,25 @@ public final class BrokerGauges {
                 sources.peerConnections()::count);
         FunctionCounter.builder(
                         "millrace.raft.messages.dropped", sources.peerConnections(), PeerConnections::framesDropped)
-                .description("Raft messages dropped because the send queue for a broker was full. Raft retransmits "
-                        + "what is needed.")
+                .description("Raft messages dropped because a send or receive queue of the replication port was full. "
+                        + "Raft retransmits what is needed.")
+                .register(registry);
+        replicationPort();
+    }
+
+    private void replicationPort() {
+        PeerConnections peers = sources.peerConnections();
+        gauge(
+                "millrace.receive.buffer.bytes",
+                "Memory held by input that is partly received or not yet processed, in bytes, for each port.",
+                Tags.of("port", "replication"),
+                peers::receiveBufferBytes);
+        FunctionCounter.builder("millrace.peer.connections.rejected", peers.rejections(), PeerRejections::connections)
+                .description("Connections to the replication port that were closed because of their handshake, an "
+                        + "invalid frame, a timeout or a limit. A few are normal while a broker starts.")
+                .register(registry);
+        FunctionCounter.builder("millrace.raft.messages.rejected", peers.rejections(), PeerRejections::messages)
+                .description("Raft messages that were ignored because no correct broker could have sent them.")
                 .register(registry);
     }
 

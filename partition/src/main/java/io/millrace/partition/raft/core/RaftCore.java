@@ -338,6 +338,11 @@ public final class RaftCore {
 
     // --------------------------------------------------------------------------------------------------------- queries
 
+    /** Returns why {@link #step} would throw for a message that has passed {@code MessageValidator}, if it would. */
+    public Optional<Contradiction> findContradiction(Message message) {
+        return Contradiction.find(state, message);
+    }
+
     public NodeId self() {
         return state.self();
     }

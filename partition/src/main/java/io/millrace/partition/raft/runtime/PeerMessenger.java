@@ -1,11 +1,13 @@
 package io.millrace.partition.raft.runtime;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.net.ClientText;
 import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.transport.ArterySendWindows;
 import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.util.HashMap;
 import java.util.Map;
@@ -16,7 +18,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Sends Raft messages to the other members of a group. It prefers the peer connection to the incarnation that last sent
  * a message, then that member's ActorRef. Before first contact and after a long silence it uses cluster sharding.
- * Messages to unreachable brokers are dropped immediately.
+ * Messages to unreachable brokers are dropped immediately, and so are large messages that do not fit into the
+ * {@link ArterySendWindows}.
  */
 final class PeerMessenger {
     /**
@@ -32,14 +35,16 @@ final class PeerMessenger {
     private final ReplicaId self;
     private final GroupKey group;
     private final ReplicaContext context;
+    private final ArterySendWindows windows;
     private final ActorRef<PeerMessage> selfRef;
     private final Map<NodeId, PeerLocation> locations = new HashMap<>();
     private boolean warnedOfForeignCluster;
 
-    PeerMessenger(ReplicaId self, ReplicaContext context, ActorRef<PeerMessage> selfRef) {
+    PeerMessenger(ReplicaId self, ReplicaContext context, ArterySendWindows windows, ActorRef<PeerMessage> selfRef) {
         this.self = self;
         this.group = self.groupKey();
         this.context = context;
+        this.windows = windows;
         this.selfRef = selfRef;
     }
 
@@ -56,7 +61,7 @@ final class PeerMessenger {
                 LOG.error(
                         "Ignoring messages from broker {}: it belongs to cluster {}, but this broker belongs to cluster {}",
                         from,
-                        received.clusterId(),
+                        ClientText.escape(received.clusterId()),
                         ownClusterId);
             }
             return false;
@@ -95,10 +100,26 @@ final class PeerMessenger {
             return;
         }
         PeerMessage envelope = new PeerMessage(context.clusterId().get(), selfRef, message);
+        int bytes = RaftMessageCodec.sizeBound(message);
         if (peer != null && peer.ref() != null) {
-            peer.ref().tell(envelope);
+            windows.tryTell(peer.ref(), envelope, bytes);
         } else {
-            context.peers().send(self.on(broker), envelope);
+            sendThroughSharding(envelope, bytes);
+        }
+    }
+
+    /**
+     * Charges a large message to the member's last known address. Without one the message is dropped. The response to
+     * the next heartbeat then supplies the address, and replication resumes.
+     */
+    private void sendThroughSharding(PeerMessage envelope, int bytes) {
+        NodeId to = envelope.message().to();
+        Runnable send = () -> context.peers().send(self.on(to.value()), envelope);
+        PeerLocation last = locations.get(to);
+        if (bytes <= ArterySendWindows.SMALL_MESSAGE_BYTES) {
+            send.run();
+        } else if (last != null) {
+            windows.trySend(last.address(), bytes, send);
         }
     }
 

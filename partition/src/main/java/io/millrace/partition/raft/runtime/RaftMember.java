@@ -22,9 +22,9 @@ import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.model.TermHistory;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.transport.ArterySendWindows;
 import io.millrace.partition.raft.transport.FrameReceiver;
-import io.millrace.partition.raft.transport.RaftMessageCodec;
-import java.nio.ByteBuffer;
+import io.millrace.partition.raft.transport.InboundFrame;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -45,7 +45,7 @@ final class RaftMember {
 
     private record FromPeer(PeerMessage message) implements RaftCommand.Internal {}
 
-    private record FromConnection(String address, ByteBuffer frame) implements RaftCommand.Internal {}
+    private record FromConnection(InboundFrame frame) implements RaftCommand.Internal {}
 
     private record SnapshotBuilt(@Nullable Snapshot snapshot, @Nullable Throwable failure)
             implements RaftCommand.Internal {}
@@ -66,6 +66,7 @@ final class RaftMember {
     private final RaftCore core;
     private final CachedLog log;
     private final PeerMessenger peers;
+    private final MessageFilter filter;
     private final FrameReceiver receiver;
     private final ElectionPermit electionPermit;
     private final LogSender sender;
@@ -141,11 +142,16 @@ final class RaftMember {
                 new Random(),
                 context.monotonicMillis().getAsLong());
         ActorRef<RaftCommand> self = actor.getSelf();
-        this.peers = new PeerMessenger(group.id(), context, actor.messageAdapter(PeerMessage.class, FromPeer::new));
+        this.peers = new PeerMessenger(
+                group.id(),
+                context,
+                ArterySendWindows.get(actor.getSystem()),
+                actor.messageAdapter(PeerMessage.class, FromPeer::new));
+        this.filter = new MessageFilter(group, context, core);
         this.receiver = new FrameReceiver() {
             @Override
-            public void onFrame(String address, ByteBuffer frame) {
-                self.tell(new FromConnection(address, frame));
+            public void onFrame(InboundFrame frame) {
+                self.tell(new FromConnection(frame));
             }
 
             @Override
@@ -195,9 +201,7 @@ final class RaftMember {
         if (command instanceof FromPeer fromPeer) {
             return onPeerMessage(fromPeer.message());
         } else if (command instanceof FromConnection fromConnection) {
-            Message message = RaftMessageCodec.readWithoutCopy(fromConnection.frame());
-            peers.recordContact(fromConnection.address(), message.from());
-            return onMessage(message);
+            return onFrame(fromConnection.frame());
         } else if (command instanceof PeerDisconnected disconnected) {
             return stepIf(core.leader()
                     .filter(leader -> !core.isQuiesced() && peers.isAt(disconnected.address(), leader))
@@ -287,8 +291,16 @@ final class RaftMember {
         isrTracker.check(core, nowMillis()).ifPresent(owner::tell);
     }
 
+    private Effect<PersistedHardState, PersistedHardState> onFrame(InboundFrame frame) {
+        frame.release();
+        Optional<Message> message = filter.decode(frame);
+        message.ifPresent(valid -> peers.recordContact(frame.peer(), valid.from()));
+        return message.map(this::onMessage).orElseGet(this::none);
+    }
+
     private Effect<PersistedHardState, PersistedHardState> onPeerMessage(PeerMessage received) {
-        return peers.recordContact(received) ? onMessage(received.message()) : none();
+        Message message = received.message();
+        return filter.isValid(message) && peers.recordContact(received) ? onMessage(message) : none();
     }
 
     private Effect<PersistedHardState, PersistedHardState> onMessage(Message message) {
@@ -296,9 +308,11 @@ final class RaftMember {
         // later.
         boolean isLate =
                 message instanceof Message.PreVoteResponse response && response.granted() && electionPermit.isWaiting();
-        return isLate || isTransferToFullDisk(message)
-                ? none()
-                : step(new Input.Received(dropEntriesIfDiskFull(message)));
+        if (isLate || isTransferToFullDisk(message)) {
+            return none();
+        }
+        Message accepted = dropEntriesIfDiskFull(message);
+        return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
     }
 
     /**

@@ -27,7 +27,7 @@ import java.util.function.Supplier;
  * @param reachabilityWatcher wakes the replicas of quiesced groups
  * @param clusterId this broker's cluster id; an empty string until it is known
  * @param monotonicMillis a monotonic clock that keeps running while the process is paused
- * @param wallClockMillis epoch milliseconds; used only for timestamps that leaders write to the log
+ * @param wallClockMillis epoch milliseconds; used for timestamps that leaders write to the log, and for the term limit
  */
 public record ReplicaContext(
         Disk disk,

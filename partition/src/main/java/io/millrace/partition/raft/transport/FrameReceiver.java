@@ -1,19 +1,12 @@
 package io.millrace.partition.raft.transport;
 
-import java.nio.ByteBuffer;
-
 /**
  * Receives frames for the local member of a Raft group. Called on the event loop of all peer connections, so it must
  * not block.
  */
 public interface FrameReceiver {
-    /**
-     * Handles a frame.
-     *
-     * @param peer the Akka address of the sending broker
-     * @param frame a heap buffer that the receiver may keep
-     */
-    void onFrame(String peer, ByteBuffer frame);
+    /** Queues a frame. The member must {@linkplain InboundFrame#release release} it, unless it unregisters first. */
+    void onFrame(InboundFrame frame);
 
     /**
      * Called when a peer closes the connection it was sending on, usually because its process exited. A killed process

@@ -1,89 +1,157 @@
 package io.millrace.partition.raft.transport;
 
+import io.millrace.partition.net.FrameRejectedException;
 import io.millrace.partition.raft.routing.GroupKey;
-import io.millrace.protocol.net.ChannelHandler;
-import io.millrace.protocol.net.FrameAssembler;
-import io.millrace.protocol.net.FrameHandler;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.io.IOException;
+import java.net.SocketAddress;
 import java.nio.ByteBuffer;
-import java.nio.channels.SocketChannel;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
-/** A connection on which another broker sends frames to this one. Confined to the event loop. */
-final class InboundConnection implements ChannelHandler {
+/** A connection on which another broker sends frames to this one. Confined to the event loop, unless noted. */
+final class InboundConnection extends ChannelInboundHandlerAdapter {
     /** Callbacks from the connection to its owner. */
     interface Listener {
-        boolean accepts(Handshake handshake);
+        /** Returns the broker id of the sender, or empty to reject the connection. */
+        OptionalInt onHandshake(InboundConnection connection, Handshake handshake);
 
-        /** Called when a peer's handshake has been accepted. */
-        void onHandshake(InboundConnection connection, String peer);
+        /** Called for each frame that is dropped because too many bytes wait for the local members. */
+        void onFrameDropped();
 
-        @Nullable FrameReceiver receiver(GroupKey group);
-
-        /** Called when the peer closes the connection after a successful handshake. */
-        void onDisconnected(InboundConnection connection, String peer);
+        /** @param closedByPeer whether the other side closed or reset the connection */
+        void onClosed(InboundConnection connection, boolean closedByPeer);
     }
 
-    /** Frame size limit until the handshake is complete. */
-    private static final int HANDSHAKE_BYTES_MAX = 4_096;
+    /** The frame size limit until the handshake is complete. */
+    static final int HANDSHAKE_BYTES_MAX = 4_096;
 
-    private final SocketChannel channel;
-    /** The event loop's shared read buffer. */
-    private final ByteBuffer incoming;
+    private static final int GROUP_KEY_BYTES = Long.BYTES + Integer.BYTES;
 
-    private final FrameAssembler frames;
+    private final Channel channel;
+    private final SocketAddress remote;
+    private final ReceiverRegistry receivers;
+    private final PeerRejections rejections;
     private final Listener listener;
     private @Nullable String peer;
+    private int brokerId;
+    private volatile boolean closedLocally;
 
-    InboundConnection(SocketChannel channel, ByteBuffer incoming, int frameBytesMax, Listener listener) {
+    InboundConnection(Channel channel, ReceiverRegistry receivers, PeerRejections rejections, Listener listener) {
         this.channel = channel;
-        this.incoming = incoming;
-        this.frames = new FrameAssembler(
-                FrameHandler.withSizeLimit(() -> peer == null ? HANDSHAKE_BYTES_MAX : frameBytesMax, this::onFrame));
+        this.remote = channel.remoteAddress();
+        this.receivers = receivers;
+        this.rejections = rejections;
         this.listener = listener;
     }
 
-    @Override
-    public void onReady() {
-        if (!frames.readFrom(channel, incoming)) {
-            close();
-            if (peer != null) {
-                listener.onDisconnected(this, peer);
-            }
-        }
+    /** Returns the Akka address of the sender, or null until the handshake is accepted. */
+    @Nullable
+    String peer() {
+        return peer;
     }
 
-    private void onFrame(ByteBuffer frame) {
+    SocketAddress remote() {
+        return remote;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
+        ByteBuffer frame = (ByteBuffer) message;
         String sender = peer;
         if (sender == null) {
-            Handshake handshake = Handshake.parse(frame);
-            if (!listener.accepts(handshake)) {
-                throw new IllegalArgumentException("Handshake is addressed to another broker or cluster: " + handshake);
-            }
-            peer = handshake.from();
-            listener.onHandshake(this, handshake.from());
-            acknowledge();
+            onHandshake(Handshake.parse(frame));
         } else if (!frame.hasRemaining()) {
             acknowledge();
+        } else if (frame.remaining() < GROUP_KEY_BYTES) {
+            reject("Frame of " + frame.remaining() + " bytes is too short to name a partition");
         } else {
-            // If the group has no member here, the sender gets no response and starts the member through Akka.
-            FrameReceiver receiver = listener.receiver(new GroupKey(frame.getLong(), frame.getInt()));
-            if (receiver != null) {
-                receiver.onFrame(sender, frame.slice());
-            }
+            deliver(sender, new GroupKey(frame.getLong(), frame.getInt()), frame.slice());
         }
     }
 
-    private void acknowledge() {
-        try {
-            channel.write(ByteBuffer.allocate(1)); // nothing else is ever written, so the socket buffer has space
-        } catch (IOException e) {
+    private void onHandshake(Handshake handshake) {
+        OptionalInt accepted = listener.onHandshake(this, handshake);
+        if (accepted.isEmpty()) {
+            rejections.onUnknownPeer(remote, handshake);
             close();
+            return;
+        }
+        peer = handshake.from();
+        brokerId = accepted.getAsInt();
+        acknowledge();
+    }
+
+    private void deliver(String sender, GroupKey group, ByteBuffer bytes) {
+        ReceiverRegistry.Registration member = receivers.find(group);
+        if (member == null) {
+            return; // The sender gets no response, and then starts the member through Akka.
+        }
+        if (member.tryAcquire(bytes.capacity())) {
+            member.receiver.onFrame(new QueuedFrame(sender, brokerId, bytes, member, this));
+        } else {
+            listener.onFrameDropped();
+        }
+    }
+
+    /** A broker has at most one ping in flight, so only a sender that never reads can fill the socket buffer. */
+    private void acknowledge() {
+        if (channel.isWritable()) {
+            var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(new byte[1]), channel.voidPromise());
+        } else {
+            reject("The peer sends pings but does not read the responses");
         }
     }
 
     @Override
-    public void close() {
-        ChannelHandler.closeQuietly(channel);
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        if (cause instanceof IOException && !(cause instanceof FrameRejectedException)) {
+            // A process that is killed with unread data resets its connections instead of closing them.
+            var unused = ctx.close();
+        } else {
+            reject(cause.getMessage() == null ? cause.toString() : cause.getMessage());
+        }
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext ctx) {
+        listener.onClosed(this, !closedLocally);
+    }
+
+    void reject(String problem) {
+        if (!closedLocally) {
+            rejections.onInvalidConnection(remote, problem);
+            close();
+        }
+    }
+
+    /** Thread-safe. */
+    void close() {
+        closedLocally = true;
+        if (channel.isOpen()) {
+            var unused = channel.close();
+        }
+    }
+
+    private record QueuedFrame(
+            String peer,
+            int brokerId,
+            ByteBuffer bytes,
+            ReceiverRegistry.Registration member,
+            InboundConnection connection)
+            implements InboundFrame {
+        @Override
+        public void release() {
+            member.release(bytes.capacity());
+        }
+
+        @Override
+        public void reject(String problem) {
+            connection.rejections.onInvalidMessage(peer + " at " + connection.remote, problem);
+            connection.close();
+        }
     }
 }

@@ -1,134 +1,182 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.protocol.net.ChannelHandler;
-import io.millrace.protocol.net.EventLoop;
-import io.millrace.protocol.net.FrameWriter;
-import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.StandardSocketOptions;
+import io.millrace.partition.net.EventLoops;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.util.ReferenceCountUtil;
 import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.SocketChannel;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * A connection on which this broker sends frames to another one. The sending thread writes to the socket itself,
- * together with any frames that other threads queued in the meantime. When the socket buffer is full, the event loop
- * continues the write.
+ * A connection on which this broker sends frames to another one.
+ *
+ * <p>Any thread may queue a frame, which refers to its payloads without copying them. The event loop copies queued
+ * frames into direct buffers, but only while the socket accepts data. Many small frames therefore share one write, and
+ * a slow peer holds little direct memory.
  *
  * <p>A frame is dropped if the queue is full. Raft treats that as network loss and retransmits.
  */
-final class OutboundConnection implements ChannelHandler {
+final class OutboundConnection extends ChannelInboundHandlerAdapter {
+    private static final Logger LOG = LoggerFactory.getLogger(OutboundConnection.class);
     private static final long NO_PING_PENDING = Long.MIN_VALUE;
+    private static final int WRITE_BYTES_MAX = 128 * 1024;
+    /** Limits how long one connection can occupy the event loop. */
+    private static final int CONSECUTIVE_WRITES_MAX = 8;
 
-    private final SocketChannel channel;
-    private final SelectionKey key;
+    private final Channel channel;
     private final Handshake handshake;
     private final long queueBytesMax;
     private final Runnable onDrop;
-    private final FrameWriter writer;
+    /** The parts of each frame, starting with its length. */
+    private final Queue<ByteBuffer[]> queue = new ConcurrentLinkedQueue<>();
+    /** Incremented after a frame is queued, so the queue always holds at least this many bytes. */
+    private final AtomicLong queuedBytes = new AtomicLong();
+
+    private final AtomicBoolean writeScheduled = new AtomicBoolean();
     private final AtomicLong framesSent = new AtomicLong();
-    /** The next three fields are confined to the event loop. */
-    private long framesSentAtLastPing;
-
-    private long progressSeen;
-    private long pingSentMillis;
-
     /** True once the peer has acknowledged the handshake. */
     private volatile boolean established;
 
-    /**
-     * Starts connecting.
-     *
-     * @param channel a non-blocking channel
-     * @param from the local address, or null to let the operating system choose
-     * @param onDrop called for each frame that is dropped because the queue is full
-     * @throws IOException if the connection attempt cannot be started
-     */
-    OutboundConnection(
-            SocketChannel channel,
-            EventLoop loop,
-            @Nullable InetSocketAddress from,
-            InetSocketAddress to,
-            Handshake handshake,
-            long queueBytesMax,
-            Runnable onDrop,
-            long nowMillis)
-            throws IOException {
+    // Confined to the event loop
+    private int nextPart;
+    private long writes;
+    private long writesSeen;
+    private long framesSentAtLastPing;
+    private long pingSentMillis;
+
+    /** @param onDrop called for each frame that is dropped because the queue is full */
+    OutboundConnection(Channel channel, Handshake handshake, long queueBytesMax, Runnable onDrop, long nowMillis) {
         this.channel = channel;
         this.handshake = handshake;
         this.queueBytesMax = queueBytesMax;
         this.onDrop = onDrop;
         this.pingSentMillis = nowMillis;
-        channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        channel.bind(from);
-        channel.connect(to);
-        this.key = loop.register(channel, SelectionKey.OP_CONNECT, this);
-        this.writer = new FrameWriter(channel, key, this);
     }
 
     /**
      * Sends a frame without blocking. Thread-safe.
      *
-     * @param message buffers that are read later
+     * @param message heap buffers that are read later
      * @return false if the connection is closed
      */
     boolean send(List<ByteBuffer> message) {
         if (!isEstablished()) {
             return false;
         }
-        if (writer.queuedBytes() > queueBytesMax) {
+        if (queuedBytes.get() > queueBytesMax) {
             onDrop.run();
         } else {
             framesSent.incrementAndGet();
-            writer.send(message);
+            enqueue(message);
         }
         return true;
     }
 
-    /** This method and the following ones run on the event loop. */
-    @Override
-    public void onReady() throws IOException {
-        if (key.isConnectable()) {
-            channel.finishConnect();
-            key.interestOps(SelectionKey.OP_READ);
-            writer.send(List.of(handshake.toFrame()));
+    private void enqueue(List<ByteBuffer> message) {
+        ByteBuffer[] parts = new ByteBuffer[1 + message.size()];
+        int bytes = 0;
+        for (int i = 0; i < message.size(); i++) {
+            parts[i + 1] = message.get(i);
+            bytes += message.get(i).remaining();
         }
-        if (key.isValid() && key.isWritable()) {
-            writer.onWritable();
-        }
-        if (key.isValid() && key.isReadable()) {
-            ByteBuffer acks = ByteBuffer.allocate(64);
-            if (channel.read(acks) < 0) {
-                close();
-                return;
-            }
-            pingSentMillis = NO_PING_PENDING;
-            established = true;
+        parts[0] = ByteBuffer.allocate(Integer.BYTES).putInt(0, bytes);
+        queue.add(parts);
+        queuedBytes.addAndGet(Integer.BYTES + (long) bytes);
+        scheduleWrite();
+    }
+
+    private void scheduleWrite() {
+        if (writeScheduled.compareAndSet(false, true)) {
+            EventLoops.submit(channel.eventLoop(), this::writeQueued);
         }
     }
 
+    private void writeQueued() {
+        writeScheduled.set(false);
+        for (int left = CONSECUTIVE_WRITES_MAX; queuedBytes.get() > 0 && channel.isWritable(); left--) {
+            if (left == 0) {
+                scheduleWrite();
+                return;
+            }
+            int bytes = (int) Math.min(queuedBytes.get(), WRITE_BYTES_MAX);
+            ByteBuf buffer = channel.alloc().directBuffer(bytes, bytes);
+            fill(buffer);
+            queuedBytes.addAndGet(-bytes);
+            writes++;
+            var unused = channel.writeAndFlush(buffer, channel.voidPromise());
+        }
+    }
+
+    private void fill(ByteBuf buffer) {
+        while (buffer.isWritable()) {
+            ByteBuffer[] parts = queue.element();
+            for (; nextPart < parts.length; nextPart++) {
+                ByteBuffer part = parts[nextPart];
+                int bytes = Math.min(part.remaining(), buffer.writableBytes());
+                buffer.writeBytes(part.array(), part.arrayOffset() + part.position(), bytes);
+                part.position(part.position() + bytes);
+                if (part.hasRemaining()) {
+                    return;
+                }
+            }
+            queue.remove();
+            nextPart = 0;
+        }
+    }
+
+    @Override
+    public void channelActive(ChannelHandlerContext ctx) {
+        enqueue(List.of(handshake.toFrame()));
+    }
+
+    /** Any byte from the peer acknowledges the handshake or a ping. */
+    @Override
+    public void channelRead(ChannelHandlerContext ctx, Object message) {
+        ReferenceCountUtil.release(message);
+        pingSentMillis = NO_PING_PENDING;
+        established = true;
+    }
+
+    @Override
+    public void channelWritabilityChanged(ChannelHandlerContext ctx) {
+        if (channel.isWritable() && queuedBytes.get() > 0) {
+            scheduleWrite();
+        }
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+        LOG.debug("Closing the connection to {} after an error", handshake.to(), cause);
+        close();
+    }
+
     /**
-     * Pings the peer if any frame was sent since the last ping.
+     * Pings the peer if any frame was sent since the last ping. Must be called on the event loop.
      *
      * @return whether a ping has gone unacknowledged for longer than the timeout, so that the connection should be
      *     closed
      */
     boolean pingAndCheckTimeout(long nowMillis, long timeoutMillis) {
         if (pingSentMillis != NO_PING_PENDING) {
-            if (writer.queuedBytes() > 0 && writer.progress() != progressSeen) {
-                // the ping is still queued behind other data, but the queue is draining
-                progressSeen = writer.progress();
+            if (queuedBytes.get() > 0 && writes != writesSeen) {
+                // The ping may still be queued behind other data, but the queue is draining.
+                writesSeen = writes;
                 pingSentMillis = nowMillis;
             }
             return nowMillis - pingSentMillis > timeoutMillis;
         }
         if (framesSent.get() != framesSentAtLastPing) {
             pingSentMillis = nowMillis;
-            progressSeen = writer.progress();
-            writer.send(List.of());
+            writesSeen = writes;
+            enqueue(List.of());
             framesSentAtLastPing = framesSent.get();
         }
         return false;
@@ -142,9 +190,11 @@ final class OutboundConnection implements ChannelHandler {
         return channel.isOpen();
     }
 
-    @Override
-    public void close() {
-        ChannelHandler.closeQuietly(channel);
-        key.selector().wakeup();
+    /** Thread-safe. */
+    void close() {
+        established = false;
+        if (channel.isOpen()) {
+            var unused = channel.close();
+        }
     }
 }

@@ -1,34 +1,41 @@
 package io.millrace.partition.raft.transport;
 
+import io.millrace.partition.net.EventLoops;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.partition.raft.routing.GroupKey;
-import io.millrace.protocol.net.Acceptor;
-import io.millrace.protocol.net.ChannelHandler;
-import io.millrace.protocol.net.EventLoop;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelConfig;
+import io.netty.channel.ChannelException;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import io.netty.channel.socket.nio.NioSocketChannel;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.SocketChannel;
-import java.nio.channels.UnresolvedAddressException;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
- * The connections between this broker and all other brokers, and the event loop that serves them. Sending never waits
+ * The connections between this broker and all other brokers, and the event loops that serve them. Sending never waits
  * for a missing or broken connection. The caller falls back to Akka instead.
  */
 public final class PeerConnections implements PeerTransport, Closeable {
@@ -50,18 +57,29 @@ public final class PeerConnections implements PeerTransport, Closeable {
      * @param outboundHost the local host for outbound connections; empty to let the operating system choose
      * @param self the Akka address of this broker
      * @param clusterId returns an empty string until the id is known; no connections are made until then
-     * @param frameBytesMax the largest frame accepted
-     * @param queueBytesMax the send queue limit per peer; further frames are dropped
-     * @param admission decides whether to keep a newly accepted connection
      */
     public record Settings(
             InetSocketAddress listen,
             Optional<String> outboundHost,
             String self,
             Supplier<String> clusterId,
-            int frameBytesMax,
-            long queueBytesMax,
-            Predicate<SocketChannel> admission) {}
+            Limits limits) {}
+
+    /**
+     * Limits on memory and connections.
+     *
+     * @param frameBytesMax the largest frame accepted
+     * @param queueBytesMax the send queue limit per peer; further frames are dropped
+     * @param receiveBytesMax the limit for partly received frames, and separately for frames that wait for a member
+     * @param receiveTimeout the time to complete a handshake or a partly received frame
+     * @param handshakesMax the limit for inbound connections that have not completed the handshake
+     */
+    public record Limits(
+            int frameBytesMax, long queueBytesMax, long receiveBytesMax, Duration receiveTimeout, int handshakesMax) {
+        int handshakesPerAddressMax() {
+            return Math.max(1, handshakesMax / 2);
+        }
+    }
 
     /**
      * Intervals and timeouts.
@@ -73,33 +91,36 @@ public final class PeerConnections implements PeerTransport, Closeable {
     record Timing(long tickMillis, long retryMillis, long timeoutMillis) {}
 
     /**
-     * An incarnation of another broker. All mutable fields except {@code connection} are confined to the event loop.
+     * An incarnation of another broker. All mutable fields except {@code connection} are confined to the outbound loop.
      */
     private static final class Peer {
+        final int brokerId;
         final InetSocketAddress address;
         volatile @Nullable OutboundConnection connection;
         long nextAttemptMillis;
         long failingSinceMillis = NOT_FAILING;
 
-        Peer(InetSocketAddress address) {
+        Peer(int brokerId, InetSocketAddress address) {
+            this.brokerId = brokerId;
             this.address = address;
         }
     }
 
     private final Settings settings;
     private final Timing timing;
-    private final EventLoop loop;
-    private final Acceptor acceptor;
+    private final EventLoopGroup loops;
+    private final EventLoop inboundLoop;
+    private final EventLoop outboundLoop;
     private final Map<String, Peer> peers = new ConcurrentHashMap<>();
-    private final Map<GroupKey, FrameReceiver> receivers = new ConcurrentHashMap<>();
     private final LongAdder framesDropped = new LongAdder();
-    /** The latest inbound connection from each peer. Confined to the event loop. */
-    private final Map<String, InboundConnection> inboundByPeer = new HashMap<>();
-    /** Connections that have not sent a handshake yet, with their accept times. Confined to the event loop. */
-    private final Map<InboundConnection, Long> awaitingHandshake = new HashMap<>();
+    private final PeerRejections rejections = new PeerRejections();
+    private final ReceiveMemoryPool receiveMemory;
+    private final ReceiverRegistry receivers;
+    private final PeerListener listener;
+    private final int port;
 
     /**
-     * Binds the listener and starts the event loop.
+     * Binds the listener and starts the event loops.
      *
      * @throws IOException if the address cannot be bound
      */
@@ -108,51 +129,68 @@ public final class PeerConnections implements PeerTransport, Closeable {
     }
 
     static PeerConnections open(Settings settings, Timing timing) throws IOException {
-        Acceptor acceptor = Acceptor.bind(
-                settings.listen(),
-                settings.admission(),
-                error -> LOG.warn("Cannot accept a peer connection: {}", error.getMessage()));
-        try {
-            return new PeerConnections(settings, timing, acceptor);
-        } catch (IOException e) {
-            acceptor.close();
-            throw e;
-        }
+        return new PeerConnections(settings, timing);
     }
 
-    private PeerConnections(Settings settings, Timing timing, Acceptor acceptor) throws IOException {
+    private PeerConnections(Settings settings, Timing timing) throws IOException {
         this.settings = settings;
         this.timing = timing;
-        this.acceptor = acceptor;
-        this.loop = new EventLoop(new EventLoop.Tick(timing.tickMillis(), this::checkConnections), error -> LOG.atLevel(
-                        error instanceof Error ? Level.ERROR : Level.DEBUG)
-                .setCause(error)
-                .log("Closing a peer connection after an error"));
-        acceptor.register(loop, this::accept);
-        loop.start("peer-links");
+        // With few cores, a second thread adds context switches but no parallelism.
+        this.loops = EventLoops.create("replication", Runtime.getRuntime().availableProcessors() > 2 ? 2 : 1);
+        this.inboundLoop = loops.next();
+        this.outboundLoop = loops.next();
+        this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
+        this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
+        this.listener = new PeerListener(
+                settings, this::brokerIdOf, receiveMemory, receivers, rejections, framesDropped::increment);
+        ChannelFuture bound = new ServerBootstrap()
+                .group(inboundLoop)
+                .channel(NioServerSocketChannel.class)
+                .handler(new AcceptErrorHandler(timing.retryMillis()))
+                .childHandler(listener)
+                .bind(settings.listen())
+                .awaitUninterruptibly();
+        if (!bound.isSuccess()) {
+            EventLoops.shutDown(loops);
+            throw bound.cause() instanceof IOException cause ? cause : new IOException(bound.cause());
+        }
+        this.port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
+        var unused = outboundLoop.scheduleWithFixedDelay(
+                this::checkConnections, timing.tickMillis(), timing.tickMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Returns the port that peers connect to. */
     public int port() {
-        return acceptor.port();
+        return port;
     }
 
-    /** Adds a peer. The connection is opened in the background and reopened whenever it breaks. */
-    public void addPeer(String peer, InetSocketAddress address) {
+    /**
+     * Adds a member of the cluster. Its inbound connections are accepted from now on. The outbound connection is opened
+     * in the background and reopened whenever it breaks.
+     */
+    public void addPeer(String peer, int brokerId, InetSocketAddress address) {
         Peer known = peers.get(peer);
-        if (known == null || !known.address.equals(address)) {
+        if (known == null || known.brokerId != brokerId || !known.address.equals(address)) {
             removePeer(peer);
-            peers.put(peer, new Peer(address));
+            peers.put(peer, new Peer(brokerId, address));
         }
     }
 
-    /** Removes a peer that has left permanently, and closes its connection. */
+    /** Removes a peer that has left permanently, and closes its connections. */
     public void removePeer(String peer) {
         Peer removed = peers.remove(peer);
-        OutboundConnection connection = removed == null ? null : removed.connection;
-        if (connection != null) {
-            connection.close();
+        if (removed != null) {
+            EventLoops.submit(inboundLoop, () -> listener.onPeerRemoved(peer));
+            OutboundConnection connection = removed.connection;
+            if (connection != null) {
+                connection.close();
+            }
         }
+    }
+
+    private OptionalInt brokerIdOf(String peer) {
+        Peer known = peers.get(peer);
+        return known == null ? OptionalInt.empty() : OptionalInt.of(known.brokerId);
     }
 
     /** Returns the number of established outbound connections. */
@@ -172,19 +210,29 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return connection != null && connection.isEstablished();
     }
 
-    /** Returns the number of frames dropped since startup because a peer's queue was full. */
+    /** Returns the number of frames dropped since startup because a send or receive queue was full. */
     public long framesDropped() {
         return framesDropped.sum();
     }
 
+    /** Returns the memory of frames that are partly received or wait for a local member, in bytes. */
+    public long receiveBufferBytes() {
+        return receiveMemory.bytes() + receivers.queuedBytes();
+    }
+
+    @Override
+    public PeerRejections rejections() {
+        return rejections;
+    }
+
     @Override
     public void register(GroupKey group, FrameReceiver member) {
-        receivers.put(group, member);
+        receivers.register(group, member);
     }
 
     @Override
     public void unregister(GroupKey group, FrameReceiver member) {
-        receivers.remove(group, member);
+        receivers.unregister(group, member);
     }
 
     @Override
@@ -207,15 +255,17 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     @Override
     public void close() {
-        loop.close();
+        EventLoops.shutDown(loops);
     }
 
-    // Event loop
+    // Outbound loop
 
     private void checkConnections() {
-        acceptor.retry();
-        peers.forEach(this::checkConnection);
-        expireHandshakes();
+        try {
+            peers.forEach(this::checkConnection);
+        } catch (RuntimeException e) { // An exception would cancel the periodic task.
+            LOG.warn("Cannot check the peer connections", e);
+        }
     }
 
     private void checkConnection(String name, Peer peer) {
@@ -230,6 +280,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
             }
             connection.close();
         }
+        peer.connection = null; // releases the queued frames
         warnIfFailingTooLong(name, peer, now);
         String clusterId = settings.clusterId().get();
         if (now >= peer.nextAttemptMillis && !clusterId.isEmpty()) {
@@ -239,7 +290,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
             // event loop.
             var unused = CompletableFuture.supplyAsync(
                             () -> new InetSocketAddress(peer.address.getHostString(), peer.address.getPort()))
-                    .thenAccept(address -> loop.execute(() -> connect(name, peer, address, handshake)));
+                    .thenAccept(
+                            address -> EventLoops.submit(outboundLoop, () -> connect(name, peer, address, handshake)));
         }
     }
 
@@ -262,26 +314,30 @@ public final class PeerConnections implements PeerTransport, Closeable {
         if (isRemoved || (peer.connection != null && peer.connection.isOpen())) {
             return;
         }
-        SocketChannel channel = null;
+        Channel channel;
         try {
-            channel = SocketChannel.open();
-            channel.configureBlocking(false);
-            peer.connection = new OutboundConnection(
-                    channel,
-                    loop,
-                    settings.outboundHost()
-                            .map(host -> new InetSocketAddress(host, 0))
-                            .orElse(null),
-                    address,
-                    handshake,
-                    settings.queueBytesMax(),
-                    framesDropped::increment,
-                    nowMillis());
-        } catch (IOException | UnresolvedAddressException e) {
-            LOG.debug("Cannot connect to {}", address, e);
-            if (channel != null) {
-                ChannelHandler.closeQuietly(channel);
-            }
+            channel = new NioSocketChannel();
+        } catch (ChannelException e) {
+            LOG.debug("Cannot open a socket for {}", address, e);
+            return;
+        }
+        EventLoops.configure(channel);
+        OutboundConnection connection = new OutboundConnection(
+                channel, handshake, settings.limits().queueBytesMax(), framesDropped::increment, nowMillis());
+        channel.pipeline().addLast(connection);
+        InetSocketAddress local = settings.outboundHost()
+                .map(host -> new InetSocketAddress(host, 0))
+                .orElse(null);
+        outboundLoop.register(channel).addListener(registered -> channel.connect(address, local)
+                .addListener(connected -> {
+                    if (!connected.isSuccess()) {
+                        LOG.debug("Cannot connect to {}", address, connected.cause());
+                        connection.close();
+                    }
+                }));
+        peer.connection = connection;
+        if (peers.get(name) != peer) { // removed by another thread, which may have missed this connection
+            connection.close();
         }
     }
 
@@ -289,54 +345,20 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
     }
 
-    private void accept(SocketChannel accepted) throws IOException {
-        ChannelHandler.enableKeepAlive(accepted);
-        InboundConnection connection =
-                new InboundConnection(accepted, loop.readBuffer(), settings.frameBytesMax(), new InboundListener());
-        loop.register(accepted, SelectionKey.OP_READ, connection);
-        awaitingHandshake.put(connection, nowMillis());
-    }
+    /** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */
+    private static final class AcceptErrorHandler extends ChannelInboundHandlerAdapter {
+        private final RateLimitedLog log = new RateLimitedLog(LOG);
+        private final long pauseMillis;
 
-    /**
-     * Tracks inbound connections. A crashed host sends no FIN, so a peer's old connection is closed when it reconnects.
-     */
-    private final class InboundListener implements InboundConnection.Listener {
-        @Override
-        public boolean accepts(Handshake handshake) {
-            return handshake.to().equals(settings.self())
-                    && handshake.clusterId().equals(settings.clusterId().get());
+        AcceptErrorHandler(long pauseMillis) {
+            this.pauseMillis = pauseMillis;
         }
 
         @Override
-        public void onHandshake(InboundConnection connection, String peer) {
-            awaitingHandshake.remove(connection);
-            InboundConnection earlier = inboundByPeer.put(peer, connection);
-            if (earlier != null) {
-                earlier.close();
-            }
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            log.warn("Cannot accept a peer connection: {}", cause.getMessage());
+            ChannelConfig config = ctx.channel().config().setAutoRead(false);
+            var unused = ctx.executor().schedule(() -> config.setAutoRead(true), pauseMillis, TimeUnit.MILLISECONDS);
         }
-
-        @Override
-        public @Nullable FrameReceiver receiver(GroupKey group) {
-            return receivers.get(group);
-        }
-
-        @Override
-        public void onDisconnected(InboundConnection connection, String peer) {
-            if (inboundByPeer.remove(peer, connection)) {
-                receivers.values().forEach(member -> member.onDisconnected(peer));
-            }
-        }
-    }
-
-    private void expireHandshakes() {
-        long cutoffMillis = nowMillis() - timing.timeoutMillis();
-        awaitingHandshake.entrySet().removeIf(pending -> {
-            boolean isExpired = pending.getValue() < cutoffMillis;
-            if (isExpired) {
-                pending.getKey().close();
-            }
-            return isExpired;
-        });
     }
 }

@@ -9,6 +9,13 @@ import java.util.function.Supplier;
 public interface PeerTransport {
     /** A transport without any connections. */
     PeerTransport NONE = new PeerTransport() {
+        private final PeerRejections rejections = new PeerRejections();
+
+        @Override
+        public PeerRejections rejections() {
+            return rejections;
+        }
+
         @Override
         public void register(GroupKey group, FrameReceiver member) {}
 
@@ -21,6 +28,9 @@ public interface PeerTransport {
         }
     };
 
+    /** Returns the record of invalid input, which also covers Raft messages that arrive through Artery. */
+    PeerRejections rejections();
+
     /** Routes a group's frames to its local member, replacing any earlier registration. */
     void register(GroupKey group, FrameReceiver member);
 
@@ -31,7 +41,7 @@ public interface PeerTransport {
      * the connection stays open.
      *
      * @param peer the Akka address of the other broker
-     * @param message called only if there is a connection. The buffers are read later and must not be modified.
+     * @param message called only if there is a connection. The heap buffers are read later and must not be modified.
      * @return false if there is no connection
      */
     boolean send(String peer, GroupKey group, Supplier<List<ByteBuffer>> message);

@@ -8,6 +8,7 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.SnapshotId;
+import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +21,8 @@ import java.util.function.Function;
 public final class RaftMessageCodec {
     private static final int ENTRY_BYTES = 13;
     private static final int FIELDS_BYTES_MAX = 64;
+    /** A decoded entry is several times larger than an empty encoded one, so the frame size is not a sufficient limit. */
+    private static final int ENTRIES_MAX = 1 << 18;
 
     private RaftMessageCodec() {}
 
@@ -157,7 +160,11 @@ public final class RaftMessageCodec {
         throw new IllegalArgumentException("No type code for " + message.getClass());
     }
 
-    /** Decodes a message, copying the payloads out of the buffer. */
+    /**
+     * Decodes a message, copying the payloads out of the buffer.
+     *
+     * @throws IllegalArgumentException if the encoding is invalid
+     */
     public static Message read(ByteBuffer from) {
         return read(from, LengthPrefixed::getPayload);
     }
@@ -166,12 +173,26 @@ public final class RaftMessageCodec {
      * Decodes a message without copying the payloads.
      *
      * @param from a heap buffer that the payloads refer to; it must not be modified afterwards
+     * @throws IllegalArgumentException if the buffer does not hold exactly one message
      */
     public static Message readWithoutCopy(ByteBuffer from) {
-        return read(from, LengthPrefixed::sharePayload);
+        Message message = read(from, LengthPrefixed::sharePayload);
+        if (from.hasRemaining()) {
+            throw new IllegalArgumentException("Raft message is followed by " + from.remaining() + " extra bytes");
+        }
+        return message;
     }
 
     private static Message read(ByteBuffer from, Function<ByteBuffer, Payload> payloads) {
+        int bytes = from.remaining();
+        try {
+            return readFields(from, payloads);
+        } catch (BufferUnderflowException e) {
+            throw new IllegalArgumentException("Raft message is truncated after " + bytes + " bytes", e);
+        }
+    }
+
+    private static Message readFields(ByteBuffer from, Function<ByteBuffer, Payload> payloads) {
         byte type = from.get();
         NodeId sender = new NodeId(from.getInt());
         NodeId to = new NodeId(from.getInt());
@@ -205,7 +226,7 @@ public final class RaftMessageCodec {
         LogPosition previous = getPosition(from);
         long commitIndex = from.getLong();
         int count = from.getInt();
-        if (count < 0 || count > from.remaining() / ENTRY_BYTES) {
+        if (count < 0 || count > ENTRIES_MAX || count > from.remaining() / ENTRY_BYTES) {
             throw new IllegalArgumentException(
                     "Invalid entry count " + count + " with " + from.remaining() + " bytes left");
         }

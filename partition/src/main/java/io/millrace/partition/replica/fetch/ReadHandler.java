@@ -12,6 +12,7 @@ import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.transport.ArterySendWindows;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
@@ -37,7 +38,8 @@ public final class ReadHandler {
     /** A live view of the replica. */
     public interface Replica {
         /** Returns why the replica has stopped, or null while it is running. */
-        @Nullable String problem();
+        @Nullable
+        String problem();
 
         /** Returns whether the replica is the leader and knows the current commit index. */
         boolean isServing();
@@ -90,6 +92,7 @@ public final class ReadHandler {
     private final PartitionSettings settings;
     private final Replica replica;
     private final LoadMeter load;
+    private final ArterySendWindows windows;
     private final DelayedFetches delayedFetches;
     private final LinearizableReads linearizableReads;
     /** The commit index that the delayed fetches were last checked against. */
@@ -109,6 +112,7 @@ public final class ReadHandler {
         this.settings = settings;
         this.replica = replica;
         this.load = load;
+        this.windows = ArterySendWindows.get(actor.getSystem());
         this.delayedFetches =
                 new DelayedFetches(timers, monotonicMillis, settings.delayedFetchesMax(), FetchTimedOut::new);
         this.linearizableReads = new LinearizableReads(settings.delayedFetchesMax());
@@ -355,14 +359,16 @@ public final class ReadHandler {
                 hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
         boolean mayWait = replica.isServing() || (fetch.mode().anyReplica() && replica.problem() == null);
         if (hasEnoughBytes || fetch.maxWaitMillis() <= 0 || !mayWait) {
-            load.fetched(batches.sizeBytes());
-            respond(
-                    fetch,
-                    new PartitionReply.Fetched(
-                            fetch.requestId(),
-                            batches,
-                            replica.log().startOffset(),
-                            replica.offsets().highWatermark()));
+            PartitionReply fetched = new PartitionReply.Fetched(
+                    fetch.requestId(),
+                    batches,
+                    replica.log().startOffset(),
+                    replica.offsets().highWatermark());
+            if (windows.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
+                load.fetched(batches.sizeBytes());
+            } else {
+                respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), windows.windowBytes()));
+            }
         } else if (!delayedFetches.add(
                 fetch, Math.min(fetch.minBytes(), maxBytes(fetch)) - (long) batches.sizeBytes())) {
             respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.delayedFetchesMax()));

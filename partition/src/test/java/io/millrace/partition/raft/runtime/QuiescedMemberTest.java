@@ -18,8 +18,11 @@ import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.PeerRouter;
@@ -27,6 +30,7 @@ import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
 import io.millrace.partition.raft.transport.FrameReceiver;
+import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.partition.raft.transport.PeerTransport;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
@@ -192,7 +196,10 @@ class QuiescedMemberTest {
     }
 
     private void followUntilQuiesced() {
-        deliver(new Message.Quiesce(SECOND, SELF, 1, LogPosition.ZERO));
+        Entry noop = new Entry(1, 1, EntryType.NOOP, Payload.EMPTY);
+        deliver(new Message.AppendRequest(SECOND, SELF, 1, LogPosition.ZERO, List.of(noop), 0));
+        await(Message.AppendAccepted.class);
+        deliver(new Message.Quiesce(SECOND, SELF, 1, noop.position()));
         await(Message.AppendAccepted.class);
     }
 
@@ -223,6 +230,11 @@ class QuiescedMemberTest {
     }
 
     private final class CapturingTransport implements PeerTransport {
+        @Override
+        public PeerRejections rejections() {
+            return PeerTransport.NONE.rejections();
+        }
+
         @Override
         public void register(GroupKey group, FrameReceiver member) {
             receiver.complete(member);

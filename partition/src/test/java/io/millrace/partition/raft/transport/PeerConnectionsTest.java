@@ -3,13 +3,13 @@ package io.millrace.partition.raft.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.raft.routing.GroupKey;
-import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -28,15 +28,18 @@ class PeerConnectionsTest {
     private static final GroupKey GROUP = new GroupKey(17, 3);
     private static final String CLUSTER = "a cluster";
 
-    private record Received(String peer, ByteBuffer frame) {}
+    private static final int RECEIVE_BYTES_MAX = 32 << 20;
+    private static final int HANDSHAKES_MAX = 16;
+
+    private Duration receiveTimeout = Duration.ofMinutes(5);
 
     private final List<PeerConnections> open = new ArrayList<>();
-    private final BlockingQueue<Received> received = new LinkedBlockingQueue<>();
+    private final BlockingQueue<InboundFrame> received = new LinkedBlockingQueue<>();
     private final BlockingQueue<String> disconnected = new LinkedBlockingQueue<>();
     private final FrameReceiver member = new FrameReceiver() {
         @Override
-        public void onFrame(String peer, ByteBuffer frame) {
-            received.add(new Received(peer, frame));
+        public void onFrame(InboundFrame frame) {
+            received.add(frame);
         }
 
         @Override
@@ -52,16 +55,23 @@ class PeerConnectionsTest {
                         Optional.of("127.0.0.1"),
                         self,
                         () -> clusterId,
-                        4 << 20,
-                        64L << 20,
-                        connection -> true),
+                        new PeerConnections.Limits(
+                                80 << 20, 64L << 20, RECEIVE_BYTES_MAX, receiveTimeout, HANDSHAKES_MAX)),
                 new PeerConnections.Timing(10, 20, 500));
         open.add(connections);
         return connections;
     }
 
     private PeerConnections receiver() throws IOException {
-        PeerConnections connections = openConnections("b", CLUSTER, 0);
+        return receiver(0);
+    }
+
+    /** Opens broker "b", which knows "a", "c" and "d" as members but cannot connect to them. */
+    private PeerConnections receiver(int port) throws IOException {
+        PeerConnections connections = openConnections("b", CLUSTER, port);
+        connections.addPeer("a", 1, at(1));
+        connections.addPeer("c", 3, at(1));
+        connections.addPeer("d", 4, at(1));
         connections.register(GROUP, member);
         return connections;
     }
@@ -86,8 +96,8 @@ class PeerConnectionsTest {
         return InetSocketAddress.createUnresolved("127.0.0.1", port);
     }
 
-    private Received next() throws InterruptedException {
-        Received next = received.poll(60, TimeUnit.SECONDS);
+    private InboundFrame next() throws InterruptedException {
+        InboundFrame next = received.poll(60, TimeUnit.SECONDS);
         assertThat(next).isNotNull();
         return next;
     }
@@ -95,7 +105,7 @@ class PeerConnectionsTest {
     @Test
     void peerExitIsDetectedImmediately() throws Exception {
         PeerConnections sender = openConnections("a", CLUSTER, 0);
-        sender.addPeer("b", at(receiver().port()));
+        sender.addPeer("b", 2, at(receiver().port()));
         await(() -> send(sender, new byte[0]));
         next();
         assertThat(disconnected).isEmpty();
@@ -118,6 +128,7 @@ class PeerConnectionsTest {
 
     @Test
     void connectionWithoutHandshakeIsClosed() throws Exception {
+        receiveTimeout = Duration.ofMillis(100);
         try (Socket silent =
                 new Socket(InetAddress.getLoopbackAddress(), receiver().port())) {
             assertThat(silent.getInputStream().read()).isEqualTo(-1);
@@ -126,23 +137,142 @@ class PeerConnectionsTest {
 
     /** Connects as peer "a" and completes the handshake. */
     private static Socket connectWithHandshake(int port) throws IOException {
-        Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
-        ByteBuffer handshake = new Handshake(CLUSTER, "a", "b").toFrame();
-        DataOutputStream to = new DataOutputStream(socket.getOutputStream());
-        to.writeInt(handshake.remaining());
-        byte[] bytes = new byte[handshake.remaining()];
-        handshake.get(bytes);
-        to.write(bytes);
-        assertThat(socket.getInputStream().read()).as("welcome").isZero();
+        Socket socket = connectAs("a", port);
+        assertThat(socket.getInputStream().read()).as("acknowledgement").isZero();
         return socket;
+    }
+
+    private static Socket connectAs(String peer, int port) throws IOException {
+        Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
+        byte[] handshake = new Handshake(CLUSTER, peer, "b").toFrame().array();
+        write(socket, handshake.length, handshake);
+        return socket;
+    }
+
+    private static void write(Socket socket, int declaredLength, byte[] bytes) throws IOException {
+        socket.getOutputStream()
+                .write(ByteBuffer.allocate(Integer.BYTES + bytes.length)
+                        .putInt(declaredLength)
+                        .put(bytes)
+                        .array());
+    }
+
+    private static void writeFrame(Socket socket, int messageBytes) throws IOException {
+        ByteBuffer frame =
+                ByteBuffer.allocate(12 + messageBytes).putLong(GROUP.topicId()).putInt(GROUP.partition());
+        write(socket, frame.capacity(), frame.array());
+    }
+
+    /** Returns when the receiver has handled all earlier frames. */
+    private static void ping(Socket socket) throws IOException {
+        write(socket, 0, new byte[0]);
+        assertThat(socket.getInputStream().read()).isZero();
+    }
+
+    @Test
+    void handshakeFromANonMemberIsRejected() throws Exception {
+        PeerConnections receiver = receiver();
+        try (Socket stranger = connectAs("z", receiver.port())) {
+            assertThat(stranger.getInputStream().read()).isEqualTo(-1);
+        }
+        assertThat(receiver.rejections().connections()).isEqualTo(1);
+    }
+
+    @Test
+    void connectionOfARemovedMemberIsClosed() throws Exception {
+        PeerConnections receiver = receiver();
+        try (Socket socket = connectWithHandshake(receiver.port())) {
+            receiver.removePeer("a");
+            assertThat(socket.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void largeFrameBeforeTheHandshakeClosesTheConnection() throws Exception {
+        try (Socket socket =
+                new Socket(InetAddress.getLoopbackAddress(), receiver().port())) {
+            write(socket, InboundConnection.HANDSHAKE_BYTES_MAX + 1, new byte[0]);
+            assertThat(socket.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+
+    @Test
+    void declaredLengthReservesNoMemory() throws Exception {
+        PeerConnections receiver = receiver();
+        try (Socket socket = connectWithHandshake(receiver.port())) {
+            write(socket, 80 << 20, new byte[100]);
+            await(() -> receiver.receiveBufferBytes() > 0);
+            assertThat(receiver.receiveBufferBytes()).isLessThan(1_000);
+        }
+        await(() -> receiver.receiveBufferBytes() == 0);
+    }
+
+    @Test
+    void silentConnectionsDoNotLockOutAPeer() throws Exception {
+        PeerConnections receiver = receiver();
+        List<Socket> silent = new ArrayList<>();
+        try (Socket established = connectWithHandshake(receiver.port())) {
+            for (int i = 0; i < 2 * HANDSHAKES_MAX; i++) {
+                silent.add(new Socket(InetAddress.getLoopbackAddress(), receiver.port()));
+            }
+            assertThat(silent.get(0).getInputStream().read())
+                    .as("the oldest is closed")
+                    .isEqualTo(-1);
+            ping(established);
+            connectWithHandshake(receiver.port()).close();
+        } finally {
+            for (Socket socket : silent) {
+                socket.close();
+            }
+        }
+    }
+
+    /** The sender is still running, so its followers must not start an election. */
+    @Test
+    void rejectedFrameClosesTheConnectionWithoutReportingAnExit() throws Exception {
+        PeerConnections receiver = receiver();
+        try (Socket socket = connectWithHandshake(receiver.port())) {
+            writeFrame(socket, 3);
+            next().reject("too short");
+            assertThat(socket.getInputStream().read()).isEqualTo(-1);
+        }
+        try (Socket socket = connectWithHandshake(receiver.port())) {
+            ping(socket);
+            assertThat(disconnected).isEmpty();
+        }
+        assertThat(receiver.rejections().messages()).isEqualTo(1);
+    }
+
+    @Test
+    void framesForAStalledMemberAreBounded() throws Exception {
+        PeerConnections receiver = receiver();
+        try (Socket socket = connectWithHandshake(receiver.port())) {
+            for (int i = 0; i < 20; i++) {
+                writeFrame(socket, 1 << 20);
+            }
+            ping(socket);
+            assertThat(received).as("half of the limit").hasSize(16);
+            assertThat(receiver.framesDropped()).isEqualTo(4);
+
+            next().release();
+            writeFrame(socket, 1 << 20);
+            ping(socket);
+            assertThat(received).hasSize(16);
+
+            receiver.unregister(GROUP, member);
+            next().release();
+            assertThat(receiver.receiveBufferBytes()).isZero();
+        }
     }
 
     @Test
     void framesArriveIntactAndInOrderPerSender() throws Exception {
         PeerConnections sender = openConnections("a", CLUSTER, 0);
-        sender.addPeer("b", at(receiver().port()));
+        sender.addPeer("b", 2, at(receiver().port()));
         await(() -> send(sender, new byte[0]));
-        assertThat(next()).extracting(Received::peer).isEqualTo("a");
+        assertThat(next())
+                .extracting(InboundFrame::peer, InboundFrame::brokerId)
+                .containsExactly("a", 1);
 
         int senders = 4;
         int each = 200;
@@ -162,7 +292,7 @@ class PeerConnectionsTest {
         threads.forEach(Thread::start);
         int[] expected = new int[senders];
         for (int i = 0; i < senders * each; i++) {
-            ByteBuffer frame = next().frame();
+            ByteBuffer frame = next().bytes();
             int senderId = frame.get(0);
             assertThat(frame.get(1)).isEqualTo((byte) expected[senderId]);
             for (int at = 2; at < frame.limit(); at++) {
@@ -183,7 +313,7 @@ class PeerConnectionsTest {
         PeerConnections sender = openConnections("a", CLUSTER, 0);
         PeerConnections first = receiver();
         int port = first.port();
-        sender.addPeer("b", at(port));
+        sender.addPeer("b", 2, at(port));
         await(() -> send(sender, new byte[] {1}));
         next();
 
@@ -192,25 +322,25 @@ class PeerConnectionsTest {
         received.clear();
         await(() -> {
             try {
-                openConnections("b", CLUSTER, port).register(GROUP, member);
+                receiver(port);
                 return true;
             } catch (IOException stillTaken) {
                 return false;
             }
         });
         await(() -> send(sender, new byte[] {3}));
-        assertThat(next().frame()).isEqualTo(ByteBuffer.wrap(new byte[] {3}));
+        assertThat(next().bytes()).isEqualTo(ByteBuffer.wrap(new byte[] {3}));
     }
 
     @Test
     void handshakeForAnotherClusterOrBrokerIsRejected() throws Exception {
         int port = receiver().port();
         PeerConnections otherCluster = openConnections("c", "another cluster", 0);
-        otherCluster.addPeer("b", at(port));
+        otherCluster.addPeer("b", 2, at(port));
         PeerConnections misaddressed = openConnections("d", CLUSTER, 0);
-        misaddressed.addPeer("e", at(port)); // a broker that used this address earlier
+        misaddressed.addPeer("e", 5, at(port)); // a broker that used this address earlier
         PeerConnections validPeer = openConnections("a", CLUSTER, 0);
-        validPeer.addPeer("b", at(port));
+        validPeer.addPeer("b", 2, at(port));
         for (int i = 0; i < 10; i++) {
             await(() -> send(validPeer, new byte[] {1})); // gives the others time to try connecting
             assertThat(next().peer()).isEqualTo("a");
@@ -223,11 +353,12 @@ class PeerConnectionsTest {
     void connectionToPeerThatStopsReadingIsClosed() throws Exception {
         try (ServerSocket unresponsive = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             PeerConnections sender = openConnections("a", CLUSTER, 0);
-            sender.addPeer("b", at(unresponsive.getLocalPort()));
+            sender.addPeer("b", 2, at(unresponsive.getLocalPort()));
             Socket socket = unresponsive.accept();
             socket.getOutputStream().write(0); // accept the handshake
             await(() -> send(sender, new byte[] {1}));
-            await(() -> !send(sender, new byte[100_000]));
+            byte[] payload = new byte[100_000];
+            await(() -> !send(sender, payload));
             socket.close();
         }
     }
@@ -235,7 +366,7 @@ class PeerConnectionsTest {
     @Test
     void removedPeerHasNoConnection() throws Exception {
         PeerConnections sender = openConnections("a", CLUSTER, 0);
-        sender.addPeer("b", at(receiver().port()));
+        sender.addPeer("b", 2, at(receiver().port()));
         await(() -> send(sender, new byte[] {1}));
         sender.removePeer("b");
         assertThat(send(sender, new byte[] {2})).isFalse();
