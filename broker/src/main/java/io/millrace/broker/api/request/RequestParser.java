@@ -3,8 +3,10 @@ package io.millrace.broker.api.request;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import com.google.protobuf.Parser;
 import com.google.protobuf.WireFormat;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -32,7 +34,7 @@ public final class RequestParser {
     /** The limit for plain records, for their headers, and for lists of numbers. */
     static final int SMALL_ELEMENTS_MAX = 100_000;
 
-    /** The limit for fields that this version does not know. Protobuf retains each of them. */
+    /** The limit for fields that this version does not know. */
     static final int UNKNOWN_FIELDS_MAX = 10_000;
 
     static final int DEPTH_MAX = 16;
@@ -48,6 +50,9 @@ public final class RequestParser {
     /**
      * Parses a request. Its bytes fields alias the buffer, which must not be used for anything else afterwards.
      *
+     * <p>A request can wait in the broker for a long time, so it must not retain padding that no limit accounts for.
+     * Unknown fields are discarded, and a request that uses less than half of the buffer is copied out of it.
+     *
      * @param prototype any instance of the request type
      * @throws ApiException INVALID_REQUEST if the bytes are malformed or exceed a limit
      */
@@ -56,7 +61,11 @@ public final class RequestParser {
         try {
             new RequestParser(CodedInputStream.newInstance(encoded.duplicate()))
                     .scan(prototype.getDescriptorForType(), 1);
-            return (T) ByteStrings.parseAliased(prototype.getParserForType(), encoded);
+            int encodedBytes = encoded.remaining();
+            Parser<? extends Message> parser = DiscardUnknownFieldsParser.wrap(prototype.getParserForType());
+            Message request = ByteStrings.parseAliased(parser, encoded);
+            boolean isPadded = encodedBytes > 2L * request.getSerializedSize();
+            return (T) (isPadded ? parser.parseFrom(request.toByteArray()) : request);
         } catch (IOException e) {
             throw ExceptionMapper.malformed(e).asException();
         }
