@@ -11,7 +11,8 @@ import akka.io.SelectionHandler;
 import akka.io.TcpListener;
 import akka.io.TcpMessage;
 import com.typesafe.config.Config;
-import io.millrace.protocol.net.ChannelHandler;
+import java.io.IOException;
+import java.nio.channels.SocketChannel;
 import java.util.Optional;
 import scala.Option;
 
@@ -49,11 +50,19 @@ public final class ConnectionLimitMailbox implements MailboxType, ProducesMessag
             if (envelope.message() instanceof SelectionHandler.WorkerForCommand work
                     && work.apiCommand() instanceof TcpListener.RegisterIncoming accepted
                     && !limits.admitAkka(accepted.channel())) {
-                ChannelHandler.closeQuietly(accepted.channel());
+                closeQuietly(accepted.channel());
                 // The server's stream requested one connection and will never see this one, so repeat its request.
                 work.commander().tell(TcpMessage.resumeAccepting(1), ActorRef.noSender());
             } else {
                 super.enqueue(receiver, envelope);
+            }
+        }
+
+        private static void closeQuietly(SocketChannel channel) {
+            try {
+                channel.close();
+            } catch (IOException e) {
+                // The channel is unusable either way.
             }
         }
     }
