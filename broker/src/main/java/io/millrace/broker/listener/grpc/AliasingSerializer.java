@@ -18,8 +18,8 @@ import java.nio.ByteBuffer;
 import java.util.stream.Stream;
 
 /**
- * A protobuf serializer that avoids Akka gRPC's extra copy of each bytes field. When parsing, it copies Akka's
- * fragmented input into one array that only the message uses, and the bytes fields alias that array. When serializing,
+ * A protobuf serializer that avoids Akka gRPC's extra copy of each bytes field. When parsing, the bytes fields
+ * alias the array that the transport received the message into, which nothing else uses. When serializing,
  * it references the bytes fields instead of copying them. It parses with {@link RequestParser}.
  */
 final class AliasingSerializer<T extends Message> implements ProtobufSerializer<T> {

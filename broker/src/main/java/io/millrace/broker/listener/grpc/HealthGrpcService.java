@@ -132,7 +132,7 @@ final class HealthGrpcService {
     }
 
     /** Reports the current status and each change. The last status of a known service is NOT_SERVING. */
-    private Source<DynamicMessage, NotUsed> watch(String service) {
+    Source<DynamicMessage, NotUsed> watch(String service) {
         boolean known = isKnown(service);
         AtomicReference<ServingStatus> reported = new AtomicReference<>();
         return Source.tick(Duration.ZERO, WATCH_INTERVAL, NotUsed.getInstance())
@@ -156,7 +156,7 @@ final class HealthGrpcService {
     private static CompletionStage<String> serviceOf(HttpRequest request, ClassicActorSystemProvider system) {
         return GrpcMarshalling.unmarshal(
                         request.entity(),
-                        serializerOf(CHECK.getInputType()),
+                        new SmallRequestSerializer<>(serializerOf(CHECK.getInputType())),
                         SystemMaterializer.get(system).materializer(),
                         GrpcProtocolNative.newReader(Identity$.MODULE$))
                 .thenApply(message -> (String) message.getField(SERVICE_FIELD));

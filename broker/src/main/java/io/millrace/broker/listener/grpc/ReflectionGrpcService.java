@@ -53,7 +53,7 @@ final class ReflectionGrpcService {
                 CollectionConverters.asScala(names).toList());
         GrpcMethod.Handler handler = (request, connection, ended) -> GrpcMarshalling.unmarshalStream(
                         request.entity(),
-                        new ScalapbProtobufSerializer<>(ServerReflectionRequest$.MODULE$),
+                        new SmallRequestSerializer<>(new ScalapbProtobufSerializer<>(ServerReflectionRequest$.MODULE$)),
                         SystemMaterializer.get(system).materializer(),
                         GrpcProtocolNative.newReader(Identity$.MODULE$))
                 .thenApply(requests -> GrpcMarshalling.marshalStream(

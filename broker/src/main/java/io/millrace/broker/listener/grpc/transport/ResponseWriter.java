@@ -150,6 +150,7 @@ final class ResponseWriter {
             var unused = connection
                     .encoder()
                     .writeHeaders(connection.context(), stream.id(), headers, 0, false, newWrite(() -> {}));
+            connection.flushSoon();
         }
     }
 
@@ -172,6 +173,7 @@ final class ResponseWriter {
         });
         var unused =
                 connection.encoder().writeData(connection.context(), stream.id(), wrap(message), 0, false, written);
+        connection.flushSoon();
     }
 
     private void finish(Http2Headers trailers) {
@@ -193,6 +195,7 @@ final class ResponseWriter {
             }
         });
         var unused = connection.encoder().writeHeaders(connection.context(), stream.id(), last, 0, true, written);
+        connection.flushSoon();
     }
 
     private void reset(Http2Error error) {
@@ -222,9 +225,11 @@ final class ResponseWriter {
         if (pendingWrites++ == 0) {
             lastProgressNanos = connection.nowNanos();
         }
-        connection.flushSoon();
         return connection.context().newPromise().addListener(done -> {
             pendingWrites--;
+            if (!done.isSuccess()) {
+                markFinished();
+            }
             lastProgressNanos = connection.nowNanos();
             action.run();
         });

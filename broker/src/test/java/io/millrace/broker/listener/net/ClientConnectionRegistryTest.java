@@ -1,0 +1,162 @@
+package io.millrace.broker.listener.net;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelPipeline;
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.Test;
+
+class ClientConnectionRegistryTest {
+    private static final PortLimits LIMITS = new PortLimits(3, 2, Duration.ofSeconds(600), Duration.ofSeconds(30), 1);
+    private static final String FIRST = "127.0.0.1";
+    private static final String SECOND = "127.0.0.2";
+
+    private final List<ClientConnection> installed = new ArrayList<>();
+    private final ClientProtocol protocol = new ClientProtocol() {
+        @Override
+        public String name() {
+            return "test";
+        }
+
+        @Override
+        public boolean matches(ByteBuf firstFourBytes) {
+            return firstFourBytes.toString(US_ASCII).equals("TEST");
+        }
+
+        @Override
+        public void install(ChannelPipeline pipeline, ClientConnection connection) {
+            installed.add(connection);
+        }
+
+        @Override
+        public CompletionStage<Void> drain() {
+            return CompletableFuture.completedFuture(null);
+        }
+    };
+
+    private ClientConnectionRegistry registry = new ClientConnectionRegistry(LIMITS, Long.MAX_VALUE);
+
+    @Test
+    void protocolReceivesAllBytesHoweverTheyAreSplit() {
+        EmbeddedChannel channel = connect(FIRST, "T", "ES", "T and", " more");
+
+        assertThat(textOf(channel::readInbound)).isEqualTo("TEST and more");
+        assertThat(registry.connectionCount("test")).isEqualTo(1);
+        channel.finishAndReleaseAll();
+        assertThat(registry.connectionCount("test")).isZero();
+    }
+
+    @Test
+    void http1IsPointedToTheHttpPortAndUnknownProtocolsAreClosed() {
+        EmbeddedChannel http = connect(FIRST, "POST /millrace.v1.AdminService/DeleteTopic HTTP/1.1\r\n");
+        EmbeddedChannel unknown = connect(FIRST, "\0\0\0\0");
+
+        assertThat(textOf(http::readOutbound)).startsWith("HTTP/1.1 505").contains("millrace.http.port");
+        assertThat(textOf(unknown::readOutbound)).isEmpty();
+        assertThat(List.of(http, unknown)).noneMatch(EmbeddedChannel::isOpen);
+        assertThat(registry.closeCount(CloseCause.UNKNOWN_PROTOCOL)).isEqualTo(2);
+    }
+
+    @Test
+    void handshakeHasADeadline() {
+        EmbeddedChannel channel = connect(FIRST, "TEST");
+
+        assertThat(isOpenAfter(channel, 29)).isTrue();
+        assertThat(isOpenAfter(channel, 1)).isFalse();
+        assertThat(registry.closeCount(CloseCause.HANDSHAKE_TIMEOUT)).isEqualTo(1);
+    }
+
+    @Test
+    void idleTimeoutStartsWhenTheLastRequestFinishes() {
+        EmbeddedChannel channel = connectAndRequest(FIRST);
+        assertThat(isOpenAfter(channel, 1_000)).isTrue();
+        installed.get(0).requestFinished();
+
+        assertThat(isOpenAfter(channel, 599)).isTrue();
+        assertThat(isOpenAfter(channel, 1)).isFalse();
+        assertThat(registry.closeCount(CloseCause.IDLE_TIMEOUT)).isEqualTo(1);
+    }
+
+    @Test
+    void oldestUnusedConnectionMakesRoomAtThePortLimit() {
+        EmbeddedChannel used = connectAndRequest(FIRST);
+        EmbeddedChannel oldest = connect(FIRST, "TEST");
+        EmbeddedChannel younger = connect(SECOND);
+        EmbeddedChannel newcomer = connect(SECOND);
+
+        assertThat(oldest.isOpen()).isFalse();
+        assertThat(List.of(used, younger, newcomer)).allMatch(EmbeddedChannel::isOpen);
+        assertThat(registry.closeCount(CloseCause.DISPLACED)).isEqualTo(1);
+        assertThat(registry.limitReached()).get().asString().contains("millrace.client.max-connections");
+    }
+
+    @Test
+    void addressAtItsLimitDisplacesOnlyItsOwnConnections() {
+        EmbeddedChannel other = connect(SECOND);
+        EmbeddedChannel unused = connect(FIRST);
+        connectAndRequest(FIRST);
+        connectAndRequest(FIRST);
+
+        assertThat(unused.isOpen()).isFalse();
+        assertThat(connect(FIRST).isOpen()).isFalse();
+        assertThat(other.isOpen()).isTrue();
+        assertThat(registry.closeCount(CloseCause.ADDRESS_LIMIT)).isEqualTo(1);
+    }
+
+    @Test
+    void fileDescriptorsCapTheLimitAndClosedConnectionsFreeIt() {
+        registry = new ClientConnectionRegistry(LIMITS, 1);
+        EmbeddedChannel first = connectAndRequest(FIRST);
+
+        assertThat(connect(SECOND).isOpen()).isFalse();
+        assertThat(registry.closeCount(CloseCause.CONNECTION_LIMIT)).isEqualTo(1);
+        assertThat(registry.limitReached()).get().asString().contains("file descriptor limit");
+
+        first.finishAndReleaseAll();
+        assertThat(registry.limitReached()).isEmpty();
+        assertThat(connect(SECOND).isOpen()).isTrue();
+    }
+
+    private EmbeddedChannel connect(String address, String... pieces) {
+        EmbeddedChannel channel = new EmbeddedChannel();
+        channel.freezeTime();
+        registry.accept(channel, new InetSocketAddress(address, 1), List.of(protocol));
+        for (String piece : pieces) {
+            channel.writeInbound(Unpooled.copiedBuffer(piece, US_ASCII));
+        }
+        return channel;
+    }
+
+    private EmbeddedChannel connectAndRequest(String address) {
+        EmbeddedChannel channel = connect(address, "TEST");
+        installed.get(installed.size() - 1).requestStarted();
+        return channel;
+    }
+
+    private static boolean isOpenAfter(EmbeddedChannel channel, int seconds) {
+        channel.advanceTimeBy(seconds, TimeUnit.SECONDS);
+        channel.runPendingTasks();
+        return channel.isOpen();
+    }
+
+    private static String textOf(Supplier<ByteBuf> messages) {
+        StringBuilder text = new StringBuilder();
+        for (ByteBuf bytes = messages.get(); bytes != null; bytes = messages.get()) {
+            text.append(bytes.toString(US_ASCII));
+            bytes.release();
+        }
+        return text.toString();
+    }
+}
