@@ -43,7 +43,7 @@ public final class GrpcServer implements ClientProtocol {
     private static final Set<String> RECORD_METHODS =
             Set.of("Produce", "ProduceStream", "Fetch", "FetchStream", "Subscribe", "Consume");
 
-    /** The heap per open call. A call needs up to 16 KiB, so all calls together use at most a quarter of the heap. */
+    /** The heap per open call. An idle stream needs about 18 KiB, so all calls use under a third of the heap. */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;
 
     private static final long INFLATE_THREAD_IDLE_SECONDS = 10;

@@ -270,6 +270,14 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
         }
     }
 
+    /**
+     * Ends all calls of a closed connection. Netty reports their end in a later task. Until then they would count
+     * against the port's limit, and further connections would be closed needlessly.
+     */
+    void endCalls() {
+        List.copyOf(calls.keySet()).forEach(this::removeCall);
+    }
+
     private void removeCall(int streamId) {
         GrpcCall call = calls.remove(streamId);
         if (call != null) {

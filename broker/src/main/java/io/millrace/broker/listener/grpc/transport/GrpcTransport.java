@@ -82,6 +82,7 @@ public final class GrpcTransport implements ClientProtocol {
         pipeline.addLast(handler);
         connections.add(handler);
         var unused = pipeline.channel().closeFuture().addListener(closed -> {
+            handler.endCalls();
             connections.remove(handler);
             checkDrained();
         });
