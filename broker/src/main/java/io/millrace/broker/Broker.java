@@ -13,6 +13,7 @@ import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.MemoryLimit;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
+import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.broker.storage.NativeLibraries;
 import io.millrace.broker.storage.StartupException;
@@ -89,6 +90,11 @@ public final class Broker implements AutoCloseable {
      * @throws io.millrace.broker.config.InvalidSettingsException if the settings conflict with the data directory
      */
     public static Broker start(BrokerSettings settings) {
+        return start(settings, Authorizer.ALLOW_ALL);
+    }
+
+    /** Like {@link #start(BrokerSettings)}, with an authorizer for all requests on the client and HTTP ports. */
+    public static Broker start(BrokerSettings settings, Authorizer authorizer) {
         long startedNanos = System.nanoTime();
         LOG.info(
                 "Millrace {} broker {} of cluster '{}': clients {}, HTTP {}, brokers {}, data {}",
@@ -114,7 +120,7 @@ public final class Broker implements AutoCloseable {
             BootstrapService bootstrap = new BootstrapService(settings, directory);
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(new BrokerResources(
-                            settings, directory, listeners, bootstrap, readiness, management, metrics)),
+                            settings, directory, listeners, bootstrap, readiness, management, metrics, authorizer)),
                     settings.cluster().name(),
                     ActorSystemSetup.create(
                             BootstrapSetup.create(ReplicationNetwork.withRole(settings, listeners.peers())),

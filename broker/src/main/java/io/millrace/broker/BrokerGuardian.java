@@ -15,7 +15,6 @@ import akka.cluster.Member;
 import akka.cluster.typed.Cluster;
 import akka.cluster.typed.SelfUp;
 import akka.cluster.typed.Subscribe;
-import akka.management.javadsl.AkkaManagement;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.cluster.ClusterFormation;
 import io.millrace.broker.cluster.ClusterRemoval;
@@ -24,6 +23,7 @@ import io.millrace.broker.cluster.controller.RegistrationTracker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.error.ApiException;
+import io.millrace.broker.listener.http.ManagementServer;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.replicas.LeaderEvacuator;
 import io.millrace.broker.storage.KnownMembers;
@@ -158,8 +158,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         : new BindFailed(
                                 "millrace.client (" + settings.clientListener().address() + ")", failure));
         context.pipeToSelf(
-                AkkaManagement.get(system).start(),
-                (uri, failure) -> failure == null
+                ManagementServer.bind(system, settings, backend.access()),
+                (binding, failure) -> failure == null
                         ? Event.HTTP_PORT_BOUND
                         : new BindFailed("millrace.http (" + settings.http().address() + ")", failure));
     }

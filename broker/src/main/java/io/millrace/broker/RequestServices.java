@@ -14,7 +14,6 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.GroupLagCache;
-import io.millrace.broker.listener.http.JsonActions;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
@@ -75,6 +74,9 @@ final class RequestServices {
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
         Apis.Backend backend = new Apis.Backend(
+                resources.authorizer(),
+                shared.metadata()::current,
+                resources.metrics()::scrape,
                 resources.dataDirectory()::clusterId,
                 topics,
                 gateway,
@@ -92,22 +94,10 @@ final class RequestServices {
                 resources.metrics().requests()::recordError);
         Apis apis = Apis.create(liveSettings, backend, system.executionContext());
         registerGauges(gateway, apis, health, groups);
-        ManagementBackend.Components httpBackend = new ManagementBackend.Components(
-                settings.brokerId(),
-                resources.readiness(),
-                shared.metadata(),
-                shared.leaders(),
-                inspection,
-                topicChanges,
-                groups,
-                shared.liveness()::isAlive,
-                settings.diskReserve(),
-                shared.diskReport(),
-                resources.metrics(),
-                health,
-                JsonActions.create(apis),
-                liveSettings);
-        resources.management().initialize(httpBackend);
+        resources
+                .management()
+                .initialize(new ManagementBackend.Components(
+                        apis, resources.readiness(), settings.http().allowsChanges()));
         return apis;
     }
 

@@ -41,6 +41,34 @@ class ArchitectureTest {
             .resideInAnyPackage("io.millrace.protocol.v1", "com.google.protobuf..", "com.google.rpc..");
 
     @ArchTest
+    static final ArchRule LISTENERS_SHARE_ONLY_THE_NET_PACKAGE = slices().matching("io.millrace.broker.listener.(*)..")
+            .should()
+            .notDependOnEachOther()
+            .ignoreDependency(DescribedPredicate.alwaysTrue(), resideInAnyPackage("..broker.listener.net.."));
+
+    @ArchTest
+    static final ArchRule LISTENERS_REACH_THE_BROKER_ONLY_THROUGH_THE_API = noClasses()
+            .that()
+            .resideInAPackage("..broker.listener..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage(
+                    "..broker.routing..",
+                    "..broker.replicas..",
+                    "..broker.coordinator..",
+                    "..broker.cluster.controller..",
+                    "io.millrace.controller..",
+                    "io.millrace.partition.replica..");
+
+    @ArchTest
+    static final ArchRule THE_API_IS_PROTOCOL_NEUTRAL = noClasses()
+            .that()
+            .resideInAnyPackage("..broker.api..", "..broker.error..", "..broker.security..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("..broker.listener..", "akka.http..", "akka.grpc..", "io.grpc..", "io.netty..");
+
+    @ArchTest
     static final ArchRule CONFIG_AND_STORAGE_USE_NO_ACTORS_EXCEPT_THE_DISK_MONITOR = noClasses()
             .that(resideInAnyPackage("..broker.config", "..broker.storage")
                     .and(DescribedPredicate.not(belongToAnyOf(DiskMonitor.class))))

@@ -5,6 +5,7 @@ import io.millrace.broker.api.admin.ClusterApi;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.group.GroupApi;
+import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.HighWatermarkCache;
@@ -12,6 +13,7 @@ import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.produce.ProduceApi;
 import io.millrace.broker.api.produce.ProduceValidator;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.cluster.controller.ControllerClient;
@@ -24,7 +26,9 @@ import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.storage.DiskReport;
+import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -35,6 +39,7 @@ import java.util.function.Supplier;
 /**
  * All operations of a broker, as the listeners see them. Thread-safe.
  *
+ * @param access authorizes the few requests that a listener serves itself
  * @param errors converts the failure of an operation to the error for the client, and counts it
  * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
  */
@@ -45,6 +50,8 @@ public record Apis(
         ConsumeApi consume,
         AdminApi admin,
         ClusterApi cluster,
+        InspectionApi inspection,
+        AccessControl access,
         ExceptionMapper errors,
         ResponseMemoryPool responseMemory,
         Supplier<Optional<String>> clusterId) {
@@ -52,10 +59,14 @@ public record Apis(
     /**
      * The dependencies of the operations.
      *
+     * @param metrics supplies all metrics in the Prometheus text format
      * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
      * @param errors receives the reason of each error that is returned to a client
      */
     public record Backend(
+            Authorizer authorizer,
+            Supplier<ClusterMetadata> metadata,
+            Supplier<String> metrics,
             Supplier<Optional<String>> clusterId,
             TopicLookup topics,
             PartitionGateway gateway,
@@ -80,9 +91,11 @@ public record Apis(
     public static Apis create(LiveSettings live, Backend backend, Executor executor) {
         BrokerSettings settings = live.get();
         ExceptionMapper errors = new ExceptionMapper(backend.errors());
+        AccessControl access = new AccessControl(backend.authorizer());
         RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
         LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId());
         ProduceApi produce = new ProduceApi(
+                access,
                 new ProduceValidator(
                         backend.topics(),
                         () -> live.get().messageBytesMax(),
@@ -99,6 +112,7 @@ public record Apis(
                 timeouts,
                 errors);
         FetchApi fetch = new FetchApi(
+                access,
                 backend.topics(),
                 backend.gateway(),
                 leaders,
@@ -107,9 +121,10 @@ public record Apis(
                 settings.partition().fetchBytesMax(),
                 backend.responseMemory(),
                 executor);
-        GroupApi groups =
-                new GroupApi(backend.topics(), backend.groups(), new HighWatermarkCache(backend.gateway()), timeouts);
+        GroupApi groups = new GroupApi(
+                access, backend.topics(), backend.groups(), new HighWatermarkCache(backend.gateway()), timeouts);
         AdminApi admin = new AdminApi(
+                access,
                 backend.topics(),
                 backend.controllerClient(),
                 backend.leaderTransfers(),
@@ -119,6 +134,7 @@ public record Apis(
                 backend.alive(),
                 live);
         ClusterApi cluster = new ClusterApi(
+                access,
                 backend.topics(),
                 backend.leaders(),
                 backend.alive(),
@@ -126,7 +142,32 @@ public record Apis(
                 settings.diskReserve(),
                 backend.disk());
         ConsumeApi consume = new ConsumeApi(backend.topics(), groups, fetch, errors);
+        InspectionApi inspection = new InspectionApi(
+                access,
+                groups,
+                new InspectionApi.Sources(
+                        backend.metadata(),
+                        backend.topics(),
+                        backend.leaders(),
+                        backend.inspection(),
+                        backend.controllerClient(),
+                        backend.groups()::coordinatorPartition,
+                        backend.alive(),
+                        backend.disk(),
+                        backend.health(),
+                        backend.metrics(),
+                        live));
         return new Apis(
-                produce, fetch, groups, consume, admin, cluster, errors, backend.responseMemory(), backend.clusterId());
+                produce,
+                fetch,
+                groups,
+                consume,
+                admin,
+                cluster,
+                inspection,
+                access,
+                errors,
+                backend.responseMemory(),
+                backend.clusterId());
     }
 }

@@ -12,6 +12,7 @@ import akka.http.javadsl.unmarshalling.Unmarshaller;
 import akka.management.javadsl.ManagementRouteProvider;
 import akka.management.javadsl.ManagementRouteProviderSettings;
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.millrace.partition.net.ClientText;
 import java.util.function.Function;
 
 /**
@@ -61,7 +62,7 @@ public final class BootstrapRoutes extends AllDirectives implements ManagementRo
                                                 ContentTypes.APPLICATION_JSON,
                                                 BootstrapService.JSON.writeValueAsBytes(handler.apply(request))));
                             } catch (JsonProcessingException e) {
-                                return complete(StatusCodes.BAD_REQUEST, e.getOriginalMessage());
+                                return complete(StatusCodes.BAD_REQUEST, ClientText.escape(e.getOriginalMessage()));
                             }
                         }))));
     }

@@ -8,6 +8,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
@@ -100,7 +101,9 @@ final class PeerClient {
 
     private static <T> Optional<T> post(Endpoint peer, String name, Object request, Class<T> responseType) {
         try {
-            URL url = new URL("http", peer.host(), peer.port(), "/bootstrap/" + name);
+            // The peer may not know the name by which this broker calls it, but it accepts every address as Host.
+            String address = InetAddress.getByName(peer.host()).getHostAddress();
+            URL url = new URL("http", address, peer.port(), "/bootstrap/" + name);
             HttpURLConnection connection = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
             try {
                 connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);

@@ -196,6 +196,13 @@ public sealed interface ApiError {
      */
     record TooManyGroups(String group, int limit) implements ApiError {}
 
+    /**
+     * The caller may not perform the operation.
+     *
+     * @param resource the resource's name; empty for the cluster, and if the caller may not learn the name
+     */
+    record NotAuthorized(String operation, String resourceType, String resource) implements ApiError {}
+
     record InternalServerError(String incident) implements ApiError {}
 
     default ApiException asException() {

@@ -75,6 +75,8 @@ public enum ErrorCode {
     VOTER_CHANGE_REFUSED(Effect.REFUSED),
     /** The address belongs to a broker of another cluster. The client tries the other brokers of its own cluster. */
     INCONSISTENT_CLUSTER_ID(Effect.NOT_APPLIED),
+    /** The broker denied the operation. Metadata: {@code operation}, {@code resource_type}, {@code resource}. */
+    NOT_AUTHORIZED(Effect.REFUSED),
     /**
      * The partition has no leader, because an election is in progress or a majority of its replicas is down. Metadata:
      * {@code topic}, {@code partition}.

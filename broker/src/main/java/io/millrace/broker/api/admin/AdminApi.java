@@ -2,6 +2,7 @@ package io.millrace.broker.api.admin;
 
 import io.millrace.broker.api.metadata.MetadataConversions;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.cluster.controller.ControllerClient;
@@ -12,6 +13,8 @@ import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -78,6 +81,7 @@ public final class AdminApi {
 
     private static final Duration DESCRIBE_TIMEOUT_MAX = Duration.ofSeconds(3);
 
+    private final AccessControl access;
     private final TopicLookup topics;
     private final ControllerClient controllerClient;
     private final LeaderTransferClient leaderTransfers;
@@ -89,6 +93,7 @@ public final class AdminApi {
     private final LiveSettings settings;
 
     public AdminApi(
+            AccessControl access,
             TopicLookup topics,
             ControllerClient controllerClient,
             LeaderTransferClient leaderTransfers,
@@ -97,6 +102,7 @@ public final class AdminApi {
             RequestTimeouts timeouts,
             IntPredicate alive,
             LiveSettings settings) {
+        this.access = access;
         this.settings = settings;
         this.alive = alive;
 
@@ -109,6 +115,7 @@ public final class AdminApi {
     }
 
     public CompletionStage<CreateTopicResponse> createTopic(CreateTopicRequest request, RequestContext context) {
+        access.require(context, Operation.CREATE, Resource.topic(request.getName()));
         Optional<String> problem = TopicName.validationErrorForCreate(request.getName());
         if (problem.isPresent()) {
             throw new ApiError.InvalidTopicName(request.getName(), problem.get()).asException();
@@ -129,6 +136,7 @@ public final class AdminApi {
     }
 
     public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.topic(request.getName()));
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
@@ -168,6 +176,7 @@ public final class AdminApi {
     }
 
     public CompletionStage<DeleteTopicResponse> deleteTopic(DeleteTopicRequest request, RequestContext context) {
+        access.require(context, Operation.DELETE, Resource.topic(request.getName()));
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be deleted").asException();
         }
@@ -180,11 +189,13 @@ public final class AdminApi {
         ListTopicsResponse.Builder response = ListTopicsResponse.newBuilder();
         topics.metadata().topics().values().stream()
                 .filter(topic -> request.getIncludeInternal() || !TopicName.isInternal(topic.name()))
+                .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
                 .forEach(topic -> response.addTopics(MetadataConversions.topic(topic, leaders)));
         return CompletableFuture.completedFuture(response.build());
     }
 
     public CompletionStage<DescribeTopicResponse> describeTopic(DescribeTopicRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(request.getName()));
         TopicMetadata topic = topics.topic(request.getName());
         Duration timeout = timeout(context);
         Duration inspectionTimeout = timeout.compareTo(DESCRIBE_TIMEOUT_MAX) < 0 ? timeout : DESCRIBE_TIMEOUT_MAX;
@@ -208,6 +219,7 @@ public final class AdminApi {
 
     public CompletionStage<ReassignmentPlan> reassignPartitions(
             ReassignPartitionsRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         if (request.hasTopic()) {
             if (request.getPartitionsCount() > 0) {
                 throw new ApiError.InvalidRequest("partitions", "cannot be combined with topic").asException();
@@ -237,6 +249,7 @@ public final class AdminApi {
 
     public CompletionStage<RebalanceReplicasResponse> rebalanceReplicas(
             RebalanceReplicasRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         if (request.getStop() && request.getDryRun()) {
             throw new ApiError.InvalidRequest("stop", "cannot be combined with dry_run").asException();
         }
@@ -250,16 +263,19 @@ public final class AdminApi {
 
     public CompletionStage<ListReassignmentsResponse> listReassignments(
             ListReassignmentsRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return CompletableFuture.completedFuture(ReassignmentConversions.reassignments(topics.metadata(), leaders));
     }
 
     public CompletionStage<ReassignmentPlan> drainBroker(DrainBrokerRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         return controllerClient
                 .setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(context))
                 .thenApply(ReassignmentConversions::plan);
     }
 
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         return controllerClient
                 .setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(context))
                 .thenApply(done -> UndrainBrokerResponse.getDefaultInstance());
@@ -267,6 +283,7 @@ public final class AdminApi {
 
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         return controllerClient
                 .unregister(request.getBrokerId(), timeout(context))
                 .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance());
@@ -274,6 +291,7 @@ public final class AdminApi {
 
     public CompletionStage<AlterBrokerConfigResponse> alterBrokerConfig(
             AlterBrokerConfigRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER_CONFIGS, Resource.CLUSTER);
         return controllerClient
                 .alterBrokerSettings(
                         ConfigConversions.broker(request),
@@ -287,6 +305,7 @@ public final class AdminApi {
 
     public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
             DescribeBrokerConfigRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
         BrokerSettings now = settings.get();
         return CompletableFuture.completedFuture(ConfigConversions.describe(
                 now.brokerId(),
@@ -295,10 +314,12 @@ public final class AdminApi {
     }
 
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return CompletableFuture.completedFuture(ReassignmentConversions.brokers(topics.metadata(), leaders, alive));
     }
 
     public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         ClusterMetadata known = topics.metadata();
         ListVotersResponse.Builder response = ListVotersResponse.newBuilder();
         known.quorum().roles().forEach((broker, role) -> response.addMembersBuilder()
@@ -311,10 +332,12 @@ public final class AdminApi {
     }
 
     public CompletionStage<ChangeVoterResponse> addVoter(ChangeVoterRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         return setVoter(request.getBrokerId(), true, context);
     }
 
     public CompletionStage<ChangeVoterResponse> removeVoter(ChangeVoterRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         return setVoter(request.getBrokerId(), false, context);
     }
 
@@ -343,6 +366,7 @@ public final class AdminApi {
 
     public CompletionStage<TransferLeaderResponse> transferLeader(
             TransferLeaderRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         return leaderTransfers
                 .transfer(request.getTopic(), request.getPartition(), request.getBrokerId(), timeout(context))
                 .thenApply(done -> TransferLeaderResponse.getDefaultInstance());
@@ -350,6 +374,7 @@ public final class AdminApi {
 
     public CompletionStage<RebalanceLeadersResponse> rebalanceLeaders(
             RebalanceLeadersRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
         return leaderTransfers.rebalance(request.getDryRun(), timeout(context)).thenApply(plan -> {
             RebalanceLeadersResponse.Builder response = RebalanceLeadersResponse.newBuilder();
             plan.moves()

@@ -2,11 +2,14 @@ package io.millrace.broker.api.admin;
 
 import io.millrace.broker.api.metadata.MetadataConversions;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.config.DiskReserve;
 import io.millrace.broker.observability.health.HealthReport;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
 import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -24,6 +27,7 @@ import java.util.function.IntPredicate;
 
 /** The cluster metadata and health operations. They respond from local state, without contacting other brokers. */
 public final class ClusterApi {
+    private final AccessControl access;
     private final TopicLookup topics;
     private final LeaderView leaders;
     private final IntPredicate alive;
@@ -32,12 +36,14 @@ public final class ClusterApi {
     private final DiskReport disk;
 
     public ClusterApi(
+            AccessControl access,
             TopicLookup topics,
             LeaderView leaders,
             IntPredicate alive,
             HealthService health,
             DiskReserve reserve,
             DiskReport disk) {
+        this.access = access;
         this.topics = topics;
         this.leaders = leaders;
         this.alive = alive;
@@ -47,6 +53,7 @@ public final class ClusterApi {
     }
 
     public CompletionStage<GetMetadataResponse> getMetadata(GetMetadataRequest request, RequestContext context) {
+        access.requireTopics(context, Operation.DESCRIBE, request.getTopicsList().stream());
         ClusterMetadata known = topics.metadata();
         GetMetadataResponse.Builder response = GetMetadataResponse.newBuilder();
         known.clusterId().ifPresent(response::setClusterId);
@@ -58,6 +65,7 @@ public final class ClusterApi {
         List<TopicMetadata> requested = request.getTopicsCount() == 0
                 ? known.topics().values().stream()
                         .filter(topic -> !TopicName.isInternal(topic.name()))
+                        .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
                         .toList()
                 : request.getTopicsList().stream().distinct().map(topics::topic).toList();
         requested.forEach(topic -> response.addTopics(MetadataConversions.topic(topic, leaders)));
@@ -65,6 +73,7 @@ public final class ClusterApi {
     }
 
     public CompletionStage<GetHealthResponse> getHealth(GetHealthRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
         return health.check().thenApply(this::toResponse);
     }
 

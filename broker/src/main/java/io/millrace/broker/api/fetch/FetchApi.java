@@ -8,6 +8,7 @@ import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
@@ -19,6 +20,8 @@ import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.v1.FetchPartition;
@@ -52,6 +55,7 @@ public final class FetchApi {
     /** How long a multi-partition fetch waits for slow partitions before it continues without them. */
     private static final long SLOW_PARTITION_TIMEOUT_MILLIS = 100;
 
+    private final AccessControl access;
     private final TopicLookup topics;
     private final PartitionGateway gateway;
     private final LeaderHints leaders;
@@ -69,6 +73,7 @@ public final class FetchApi {
      * @param bytesMax the limit per partition in one response
      */
     public FetchApi(
+            AccessControl access,
             TopicLookup topics,
             PartitionGateway gateway,
             LeaderHints leaders,
@@ -77,6 +82,7 @@ public final class FetchApi {
             int bytesMax,
             ResponseMemoryPool responseMemory,
             Executor executor) {
+        this.access = access;
         this.topics = topics;
         this.gateway = gateway;
         this.leaders = leaders;
@@ -114,11 +120,13 @@ public final class FetchApi {
 
     /** Fetches once. The response is charged to the context's account until its {@code onSent} is called. */
     public CompletionStage<OutboundResponse<FetchResponse>> fetchReserved(FetchRequest request, ReadContext context) {
+        Map<String, ApiError> denied = authorize(request, context.caller());
         ReadLimits limits = ReadLimits.of(request, bytesMax);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         try {
             return fetch(
                             request,
+                            denied,
                             limits,
                             timeouts.timeoutMillis(context.caller(), limits.waitMillis()),
                             context,
@@ -142,9 +150,10 @@ public final class FetchApi {
                 FetchStreamResponse.newBuilder().setCorrelationId(message.getCorrelationId());
         try {
             FetchRequest request = message.getRequest();
+            Map<String, ApiError> denied = authorize(request, context.caller());
             ReadLimits limits = ReadLimits.of(request, bytesMax);
             long timeoutMillis = timeouts.timeoutMillisOf(message.getTimeoutMillis(), limits.waitMillis());
-            return fetch(request, limits, timeoutMillis, context, reservation)
+            return fetch(request, denied, limits, timeoutMillis, context, reservation)
                     .handle((response, thrown) -> thrown == null
                             ? new OutboundResponse<>(
                                     result.setResponse(response.message()).build(),
@@ -154,6 +163,20 @@ public final class FetchApi {
         } catch (RuntimeException e) {
             return CompletableFuture.completedFuture(failed(result, e, reservation));
         }
+    }
+
+    /**
+     * Authorizes a fetch. In a multi-partition fetch, a denial affects only the partitions of that topic.
+     *
+     * @return the denials by topic
+     */
+    private Map<String, ApiError> authorize(FetchRequest request, RequestContext caller) {
+        if (request.getPartitionsCount() > 0) {
+            return access.deniedTopics(
+                    caller, Operation.READ, request.getPartitionsList().stream().map(FetchPartition::getTopic));
+        }
+        access.require(caller, Operation.READ, Resource.topic(request.getTopic()));
+        return Map.of();
     }
 
     private OutboundResponse<FetchStreamResponse> failed(
@@ -167,6 +190,7 @@ public final class FetchApi {
 
     private CompletionStage<OutboundResponse<FetchResponse>> fetch(
             FetchRequest request,
+            Map<String, ApiError> denied,
             ReadLimits limits,
             long timeoutMillis,
             ReadContext context,
@@ -178,7 +202,7 @@ public final class FetchApi {
         // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         if (request.getPartitionsCount() > 0) {
-            return fetchMany(request, limits, waitUntil, deadline, mode, context, reservation)
+            return fetchMany(request, denied, limits, waitUntil, deadline, mode, context, reservation)
                     .thenApply(response -> new OutboundResponse<>(response, reservation::release));
         }
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
@@ -204,6 +228,7 @@ public final class FetchApi {
 
     private CompletionStage<FetchResponse> fetchMany(
             FetchRequest request,
+            Map<String, ApiError> denied,
             ReadLimits limits,
             long waitUntil,
             long deadline,
@@ -218,7 +243,9 @@ public final class FetchApi {
         MultiPartitionFetch multiFetch = new MultiPartitionFetch(
                 request.getPartitionsList().stream()
                         .map(requested -> fetchSpec(
-                                requested, limits.ofPartition(requested.getMaxBytes(), request.getPartitionsCount())))
+                                requested,
+                                denied,
+                                limits.ofPartition(requested.getMaxBytes(), request.getPartitionsCount())))
                         .toList(),
                 limits.minBytes(),
                 limits.waitMillis() > 0,
@@ -247,8 +274,13 @@ public final class FetchApi {
                 all -> response(all, request.getFormat(), limits.maxBytes(), reservation), executor);
     }
 
-    private MultiPartitionFetch.FetchSpec fetchSpec(FetchPartition requested, int maxBytes) {
+    private MultiPartitionFetch.FetchSpec fetchSpec(
+            FetchPartition requested, Map<String, ApiError> denied, int maxBytes) {
         try {
+            ApiError denial = denied.get(requested.getTopic());
+            if (denial != null) {
+                throw denial.asException();
+            }
             PartitionTarget target = topics.partition(topics.topic(requested.getTopic()), requested.getPartition());
             return new MultiPartitionFetch.FetchSpec(
                     requested.getTopic(), requested.getPartition(), requested.getOffset(), maxBytes, target, null);
@@ -293,7 +325,7 @@ public final class FetchApi {
         return FetchResult.failed(spec.topic(), spec.partition(), spec.offset(), reported);
     }
 
-    /** Streams the records of partitions. The context is closed when the stream ends. */
+    /** Streams the records of partitions. Each read is authorized. The context is closed when the stream ends. */
     public Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, ReadContext context) {
         topics.metadata(); // throws if this broker is not ready
         ReadLimits.checkPartitions(request.getPartitionsCount());
@@ -310,6 +342,7 @@ public final class FetchApi {
         int share = Math.min(bytesMax, ReadLimits.share(total, request.getPartitionsCount()));
         List<Source<OutboundResponse<SubscribeResponse>, NotUsed>> partitions = request.getPartitionsList().stream()
                 .map(spec -> new PartitionSubscription(
+                                access,
                                 spec,
                                 share,
                                 format,
@@ -338,6 +371,7 @@ public final class FetchApi {
     }
 
     public CompletionStage<ListOffsetsResponse> listOffsets(ListOffsetsRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(request.getTopic()));
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
         OptionalLong timestamp =
                 request.hasTimestampMillis() ? OptionalLong.of(request.getTimestampMillis()) : OptionalLong.empty();

@@ -6,6 +6,7 @@ import akka.stream.javadsl.Source;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -13,6 +14,8 @@ import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.v1.FetchRequest;
@@ -49,6 +52,7 @@ final class PartitionSubscription {
         record Ended() implements Position {}
     }
 
+    private final AccessControl access;
     private final SubscribePartition request;
     private final int maxBytes;
     private final FetchRequest.Format format;
@@ -70,6 +74,7 @@ final class PartitionSubscription {
      * @param requestTimeout how long to look for a leader before reporting an error
      */
     PartitionSubscription(
+            AccessControl access,
             SubscribePartition request,
             int maxBytes,
             FetchRequest.Format format,
@@ -80,6 +85,7 @@ final class PartitionSubscription {
             Function<Throwable, ApiError> toApiError,
             Executor executor,
             ReadContext context) {
+        this.access = access;
         this.request = request;
         this.maxBytes = maxBytes;
         this.format = format;
@@ -126,7 +132,9 @@ final class PartitionSubscription {
                         Pair.create(next.first(), new OutboundResponse<>(next.second(), reservation::release))));
     }
 
+    /** Looks up the partition for the next read. A stream is long-lived, so the caller may have lost access. */
     private PartitionTarget target() {
+        access.require(context.caller(), Operation.READ, Resource.topic(request.getTopic()));
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
         if (topicId >= 0 && topicId != target.topicId()) {
             throw new ApiError.UnknownTopic(request.getTopic()).asException();

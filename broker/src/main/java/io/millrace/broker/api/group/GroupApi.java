@@ -2,6 +2,7 @@ package io.millrace.broker.api.group;
 
 import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
@@ -14,6 +15,8 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.net.ClientText;
@@ -44,6 +47,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -52,6 +56,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The operations on consumer groups and their offsets. They validate requests and forward them to the
@@ -71,16 +76,19 @@ public final class GroupApi {
     private static final long SESSION_TIMEOUT_MILLIS_DEFAULT = 30_000;
     private static final long REBALANCE_TIMEOUT_MILLIS_DEFAULT = 300_000;
 
+    private final AccessControl access;
     private final TopicLookup topics;
     private final GroupCoordinatorClient groups;
     private final HighWatermarkCache highWatermarks;
     private final RequestTimeouts timeouts;
 
     public GroupApi(
+            AccessControl access,
             TopicLookup topics,
             GroupCoordinatorClient groups,
             HighWatermarkCache highWatermarks,
             RequestTimeouts timeouts) {
+        this.access = access;
         this.topics = topics;
         this.groups = groups;
         this.highWatermarks = highWatermarks;
@@ -90,6 +98,8 @@ public final class GroupApi {
     // Members.
 
     public CompletionStage<HeartbeatResponse> heartbeat(HeartbeatRequest request, RequestContext context) {
+        access.require(context, Operation.READ, Resource.group(request.getGroup()));
+        access.requireTopics(context, Operation.DESCRIBE, request.getSubscription().getTopicsList().stream());
         checkName("group", request.getGroup());
         checkName("member_id", request.getMemberId());
         checkSize(request.getSerializedSize());
@@ -162,6 +172,7 @@ public final class GroupApi {
     }
 
     public CompletionStage<LeaveGroupResponse> leaveGroup(LeaveGroupRequest request, RequestContext context) {
+        access.require(context, Operation.READ, Resource.group(request.getGroup()));
         checkName("group", request.getGroup());
         checkName("member_id", request.getMemberId());
         return groups.ask(
@@ -176,6 +187,9 @@ public final class GroupApi {
     // Offsets.
 
     public CompletionStage<CommitOffsetsResponse> commitOffsets(CommitOffsetsRequest request, RequestContext context) {
+        access.require(context, Operation.READ, Resource.group(request.getGroup()));
+        Map<String, ApiError> denied = access.deniedTopics(
+                context, Operation.READ, request.getOffsetsList().stream().map(PartitionCommit::getTopic));
         checkName("group", request.getGroup());
         checkOptional("member_id", request.getMemberId());
         checkSize(request.getSerializedSize());
@@ -185,7 +199,11 @@ public final class GroupApi {
         List<CompletionStage<ValidatedOffset>> checks = new ArrayList<>();
         Set<PartitionKey> seen = new HashSet<>();
         for (PartitionCommit commit : request.getOffsetsList()) {
-            checks.add(validate(commit, seen, Math.min(OFFSET_LOOKUP_TIMEOUT_MILLIS, timeout / 2)));
+            ApiError denial = denied.get(commit.getTopic());
+            checks.add(
+                    denial != null
+                            ? CompletableFuture.completedFuture(ValidatedOffset.rejected(denial))
+                            : validate(commit, seen, Math.min(OFFSET_LOOKUP_TIMEOUT_MILLIS, timeout / 2)));
         }
         return all(checks).thenCompose(offsets -> commit(request, offsets, timeout));
     }
@@ -264,6 +282,11 @@ public final class GroupApi {
     }
 
     public CompletionStage<FetchOffsetsResponse> fetchOffsets(FetchOffsetsRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.group(request.getGroup()));
+        access.requireTopics(
+                context,
+                Operation.DESCRIBE,
+                request.getPartitionsList().stream().map(TopicPartitions::getTopic));
         checkName("group", request.getGroup());
         checkOptional("member_id", request.getMemberId());
         Set<PartitionKey> requested = new HashSet<>();
@@ -276,8 +299,15 @@ public final class GroupApi {
                         timeout(context))
                 .thenApply(offsets -> {
                     FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
+                    Map<String, ApiError> denied = request.getPartitionsCount() == 0
+                            ? access.deniedTopics(context, Operation.DESCRIBE, offsets.topicNames().values().stream())
+                            : Map.of();
                     for (GroupReply.OffsetEntry offset : offsets.offsets()) {
-                        if (request.getPartitionsCount() == 0 || requested.contains(offset.partition())) {
+                        String topic = offsets.topicNames()
+                                .getOrDefault(offset.partition().topicId(), "");
+                        if (request.getPartitionsCount() == 0
+                                ? !denied.containsKey(topic)
+                                : requested.contains(offset.partition())) {
                             response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
                         }
                     }
@@ -286,13 +316,17 @@ public final class GroupApi {
     }
 
     public CompletionStage<ResetOffsetsResponse> resetOffsets(ResetOffsetsRequest request, RequestContext context) {
+        access.require(context, Operation.READ, Resource.group(request.getGroup()));
+        access.requireTopics(
+                context, Operation.READ, request.getPartitionsList().stream().map(TopicPartitions::getTopic));
         checkName("group", request.getGroup());
         GroupCoordinatorClient.ResetTarget to = resetTarget(request);
         List<PartitionTarget> chosen = targets(request.getPartitionsList());
         return groups.reset(
                         request.getGroup(),
-                        committedPartitions ->
-                                request.getPartitionsCount() == 0 ? allPartitionsOfTopics(committedPartitions) : chosen,
+                        committedPartitions -> request.getPartitionsCount() == 0
+                                ? allPartitionsOfTopics(committedPartitions, context)
+                                : chosen,
                         to,
                         request.getDryRun(),
                         timeout(context))
@@ -304,12 +338,13 @@ public final class GroupApi {
 
     /**
      * Returns all partitions of the given partitions' topics. A group commits only partitions from which it has read,
-     * but a reset must cover the others too.
+     * but a reset must cover the others too. Topics that the caller may not read are omitted.
      */
-    private List<PartitionTarget> allPartitionsOfTopics(List<PartitionTarget> partitions) {
+    private List<PartitionTarget> allPartitionsOfTopics(List<PartitionTarget> partitions, RequestContext context) {
         return targets(partitions.stream()
                 .map(PartitionTarget::topic)
                 .distinct()
+                .filter(topic -> access.allows(context, Operation.READ, Resource.topic(topic)))
                 .map(topic -> TopicPartitions.newBuilder().setTopic(topic).build())
                 .toList());
     }
@@ -339,18 +374,47 @@ public final class GroupApi {
     // Administration.
 
     public CompletionStage<ListGroupsResponse> listGroups(ListGroupsRequest request, RequestContext context) {
+        return list(context).thenApply(GroupConversions::list);
+    }
+
+    /** Returns the groups that the caller may describe, by coordinator. */
+    public CompletionStage<List<GroupCoordinatorClient.CoordinatorGroups>> list(RequestContext context) {
         topics.metadata(); // throws if this broker is not ready
-        return groups.list(timeout(context)).thenApply(GroupConversions::list);
+        return groups.list(timeout(context)).thenApply(coordinators -> coordinators.stream()
+                .map(coordinator -> new GroupCoordinatorClient.CoordinatorGroups(
+                        coordinator.partition(),
+                        coordinator.groups().stream()
+                                .filter(group ->
+                                        access.allows(context, Operation.DESCRIBE, Resource.group(group.group())))
+                                .toList()))
+                .toList());
     }
 
     public CompletionStage<DescribeGroupResponse> describeGroup(DescribeGroupRequest request, RequestContext context) {
-        checkName("group", request.getGroup());
-        return groups.describe(request.getGroup(), timeout(context), OFFSET_LOOKUP_TIMEOUT_MILLIS)
+        return describe(request.getGroup(), context)
                 .thenApply(description ->
                         GroupConversions.description(description, groups.coordinatorPartition(request.getGroup())));
     }
 
+    /** Describes a group. As in Kafka, the caller must also be allowed to describe the topics that the group consumes. */
+    public CompletionStage<GroupCoordinatorClient.Description> describe(String group, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.group(group));
+        checkName("group", group);
+        long timeout = timeout(context);
+        return groups.describe(group, timeout, Math.min(timeout, OFFSET_LOOKUP_TIMEOUT_MILLIS))
+                .thenApply(description -> {
+                    Stream<String> consumed = description.group().topicNames().values().stream();
+                    if (!access.deniedTopics(context, Operation.DESCRIBE, consumed)
+                            .isEmpty()) {
+                        throw AccessControl.denial(Operation.DESCRIBE, Resource.topic(""))
+                                .asException();
+                    }
+                    return description;
+                });
+    }
+
     public CompletionStage<DeleteGroupResponse> deleteGroup(DeleteGroupRequest request, RequestContext context) {
+        access.require(context, Operation.DELETE, Resource.group(request.getGroup()));
         checkName("group", request.getGroup());
         return groups.ask(
                         request.getGroup(),

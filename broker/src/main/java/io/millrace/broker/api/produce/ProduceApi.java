@@ -6,6 +6,7 @@ import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.MetadataConversions;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
@@ -14,6 +15,8 @@ import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.v1.InitProducerRequest;
@@ -35,6 +38,7 @@ public final class ProduceApi {
      */
     private static final long ACCOUNTED_BYTES_MIN = 1 << 10;
 
+    private final AccessControl access;
     private final ProduceValidator validator;
     private final TopicLookup topics;
     private final PartitionGateway gateway;
@@ -51,6 +55,7 @@ public final class ProduceApi {
      * @param pending accounts for records until their partition has responded
      */
     public ProduceApi(
+            AccessControl access,
             ProduceValidator validator,
             TopicLookup topics,
             PartitionGateway gateway,
@@ -60,6 +65,7 @@ public final class ProduceApi {
             ProducerIdManager producerIds,
             RequestTimeouts timeouts,
             ExceptionMapper exceptionMapper) {
+        this.access = access;
         this.validator = validator;
         this.topics = topics;
         this.gateway = gateway;
@@ -127,6 +133,7 @@ public final class ProduceApi {
             long timeoutMillis,
             WriteContext context,
             ResponseMemoryPool.Reservation reservation) {
+        access.require(context.caller(), Operation.WRITE, Resource.topic(request.getTopic()));
         ProduceValidator.ValidatedProduce accepted = validator.validate(request);
         reserveIfLarge(reservation, accepted.responseBytesMax());
         PartitionRequest.Produce produce = accepted.produce();
@@ -162,6 +169,7 @@ public final class ProduceApi {
     }
 
     public CompletionStage<InitProducerResponse> initProducer(InitProducerRequest request, RequestContext context) {
+        access.require(context, Operation.IDEMPOTENT_WRITE, Resource.CLUSTER);
         topics.metadata(); // throws if this broker is not ready
         return producerIds.next().thenApply(id -> InitProducerResponse.newBuilder()
                 .setProducerId(id)

@@ -121,6 +121,15 @@ public final class ErrorDescriptions {
         } else if (apiError instanceof ApiError.InvalidRequest f) {
             return description(Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, f.field() + ": " + f.problem())
                     .with("field", f.field());
+        } else if (apiError instanceof ApiError.NotAuthorized f) {
+            String name = f.resource().isEmpty() ? "" : " '" + escape(f.resource()) + "'";
+            return description(
+                            Code.PERMISSION_DENIED,
+                            ErrorReason.NOT_AUTHORIZED,
+                            "operation " + f.operation() + " is not authorized on resource " + f.resourceType() + name)
+                    .with("operation", f.operation())
+                    .with("resource_type", f.resourceType())
+                    .with("resource", escape(f.resource()));
         }
         return describeTopicError(apiError);
     }

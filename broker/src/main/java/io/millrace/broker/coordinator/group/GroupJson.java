@@ -102,6 +102,7 @@ final class GroupJson {
             Map.entry("coordinator-unavailable", ApiError.CoordinatorUnavailable.class),
             Map.entry("group-full", ApiError.GroupFull.class),
             Map.entry("too-many-groups", ApiError.TooManyGroups.class),
+            Map.entry("not-authorized", ApiError.NotAuthorized.class),
             Map.entry("internal-error", ApiError.InternalServerError.class));
 
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")

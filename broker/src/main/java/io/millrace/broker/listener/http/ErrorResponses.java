@@ -1,16 +1,19 @@
 package io.millrace.broker.listener.http;
 
 import akka.http.javadsl.model.HttpResponse;
+import io.millrace.partition.net.ClientText;
 import java.util.Map;
 
 /** The error responses of the HTTP API. */
 final class ErrorResponses {
+    private static final int MESSAGE_LENGTH_MAX = 1_000;
+
     private record ErrorBody(String reason, String message, Map<String, String> data) {}
 
     private ErrorResponses() {}
 
     static HttpResponse of(int status, String reason, String message) {
-        return Json.of(status, new ErrorBody(reason, message, Map.of()));
+        return Json.of(status, new ErrorBody(reason, ClientText.escape(message, MESSAGE_LENGTH_MAX), Map.of()));
     }
 
     /** Maps an exception to the same error that a gRPC client would get, with the corresponding HTTP status. */

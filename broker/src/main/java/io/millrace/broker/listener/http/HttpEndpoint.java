@@ -3,13 +3,13 @@ package io.millrace.broker.listener.http;
 import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpResponse;
+import io.millrace.broker.api.request.RequestContext;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import java.util.function.Supplier;
 
 /**
  * An HTTP method and path, with its handler.
@@ -30,7 +30,7 @@ record HttpEndpoint(HttpMethod method, String path, Handler handler) {
      * @param parameters the path parameters, in order
      * @param body the body of a POST, otherwise empty
      */
-    record Request(List<String> parameters, String body) {
+    record Request(RequestContext caller, List<String> parameters, String body) {
         Request {
             parameters = List.copyOf(parameters);
         }
@@ -41,8 +41,8 @@ record HttpEndpoint(HttpMethod method, String path, Handler handler) {
     }
 
     /** Creates a GET endpoint whose JSON content is available immediately. */
-    static HttpEndpoint json(String path, Supplier<Object> content) {
-        return get(path, request -> CompletableFuture.completedFuture(Json.ok(content.get())));
+    static HttpEndpoint json(String path, Function<Request, Object> content) {
+        return get(path, request -> CompletableFuture.completedFuture(Json.ok(content.apply(request))));
     }
 
     /** Creates a GET endpoint whose JSON content is computed asynchronously. */

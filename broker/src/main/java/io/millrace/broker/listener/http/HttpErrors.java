@@ -10,7 +10,7 @@ import java.util.Map;
  * The mapping of errors for HTTP. It uses the details from {@link ErrorDescriptions}, and converts the status code to an
  * HTTP status.
  */
-public final class HttpErrors {
+final class HttpErrors {
     private static final ExceptionMapper EXCEPTION_MAPPER = new ExceptionMapper(reason -> {});
 
     private HttpErrors() {}
@@ -20,14 +20,14 @@ public final class HttpErrors {
      *
      * @param reason the name of a reason in {@code errors.proto}
      */
-    public record HttpError(int status, String reason, String message, Map<String, String> data) {
-        public HttpError {
+    record HttpError(int status, String reason, String message, Map<String, String> data) {
+        HttpError {
             data = Map.copyOf(data);
         }
     }
 
     /** Converts an exception. Anything other than an API error is logged and reported as an internal error. */
-    public static HttpError of(Throwable thrown) {
+    static HttpError of(Throwable thrown) {
         ApiError error = EXCEPTION_MAPPER.toApiError(thrown);
         ErrorDescriptions.ErrorDescription details = ErrorDescriptions.describe(error);
         return new HttpError(statusOf(details.code()), details.reason().name(), details.message(), details.data());
@@ -36,6 +36,7 @@ public final class HttpErrors {
     private static int statusOf(Code code) {
         return switch (code) {
             case INVALID_ARGUMENT, OUT_OF_RANGE -> 400;
+            case PERMISSION_DENIED -> 403;
             case NOT_FOUND -> 404;
             case ALREADY_EXISTS, FAILED_PRECONDITION, ABORTED -> 409;
             case RESOURCE_EXHAUSTED -> 429;

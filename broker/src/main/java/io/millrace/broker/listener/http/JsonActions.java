@@ -1,14 +1,10 @@
 package io.millrace.broker.listener.http;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
-import com.google.protobuf.util.JsonFormat;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.group.GroupApi;
-import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.ChangeVoterRequest;
@@ -30,21 +26,19 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 
 /**
- * The administrative gRPC calls as JSON actions. They use the same messages and services, and therefore the same
+ * The administrative operations as JSON actions. They use the same messages as gRPC, and therefore the same
  * validation. To add a call, register it in {@link #create} and document it in {@code openapi.yaml}.
  */
-public final class JsonActions {
-    private static final RequestContext NO_DEADLINE = RequestContext.anonymous(ConnectionId.UNKNOWN);
-
+final class JsonActions {
     private interface Action {
-        CompletionStage<? extends Message> perform(String json);
+        CompletionStage<? extends Message> perform(String json, RequestContext caller);
     }
 
     private final Map<String, Action> actions = new TreeMap<>();
 
     private JsonActions() {}
 
-    public static JsonActions create(Apis apis) {
+    static JsonActions create(Apis apis) {
         AdminApi admin = apis.admin();
         GroupApi groups = apis.groups();
         JsonActions actions = new JsonActions();
@@ -66,7 +60,7 @@ public final class JsonActions {
         return actions;
     }
 
-    public Set<String> names() {
+    Set<String> names() {
         return Set.copyOf(actions.keySet());
     }
 
@@ -77,28 +71,16 @@ public final class JsonActions {
      * @return the fields of the response
      * @throws io.millrace.broker.error.ApiException if the request is invalid
      */
-    public CompletionStage<Map<String, Object>> perform(String name, String json) {
+    CompletionStage<Map<String, Object>> perform(String name, String json, RequestContext caller) {
         Action action = actions.get(name);
         if (action == null) {
             throw new IllegalArgumentException(name);
         }
-        return action.perform(json).thenApply(ProtoJson::fields);
+        return action.perform(json, caller).thenApply(ProtoJson::fields);
     }
 
-    @SuppressWarnings("unchecked") // A message's builder builds the same message type.
     private <Q extends Message> void add(
             String name, Q empty, BiFunction<Q, RequestContext, ? extends CompletionStage<? extends Message>> call) {
-        actions.put(name, json -> call.apply((Q) parse(empty.newBuilderForType(), json), NO_DEADLINE));
-    }
-
-    private static Message parse(Message.Builder builder, String json) {
-        try {
-            JsonFormat.parser().merge(json, builder);
-            return builder.build();
-        } catch (InvalidProtocolBufferException e) {
-            // Strip the exception class name that the underlying JSON parser prepends.
-            String problem = String.valueOf(e.getMessage()).replaceFirst("^([a-z]+\\.)+[A-Z]\\w*: ", "");
-            throw new ApiError.InvalidRequest("body", problem).asException();
-        }
+        actions.put(name, (json, caller) -> call.apply(ProtoJson.parse(empty, json), caller));
     }
 }

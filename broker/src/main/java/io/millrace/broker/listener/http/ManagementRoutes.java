@@ -1,19 +1,17 @@
 package io.millrace.broker.listener.http;
 
 import akka.actor.ExtendedActorSystem;
+import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.MediaTypes;
 import akka.http.javadsl.model.headers.Allow;
-import akka.http.javadsl.model.headers.Connection;
 import akka.http.javadsl.server.AllDirectives;
 import akka.http.javadsl.server.Route;
 import akka.management.javadsl.ManagementRouteProvider;
 import akka.management.javadsl.ManagementRouteProviderSettings;
-import akka.stream.Materializer;
-import akka.stream.SystemMaterializer;
 import io.millrace.broker.error.ApiException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -22,22 +20,16 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeoutException;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * The router that dispatches HTTP requests to an {@link HttpEndpoint}. The endpoints are defined in {@link ProbeEndpoints},
- * {@link ClusterEndpoints}, {@link ProcessEndpoints} and {@link ActionEndpoints}. Akka Management creates this class by its name in
- * {@code reference.conf}.
+ * The router that dispatches HTTP requests to an {@link HttpEndpoint}. The endpoints are defined in
+ * {@link ProbeEndpoints}, {@link ClusterEndpoints}, {@link ProcessEndpoints} and {@link ActionEndpoints}. Akka
+ * Management creates this class by its name in {@code reference.conf}.
  */
 public final class ManagementRoutes extends AllDirectives implements ManagementRouteProvider {
-    private static final int BODY_BYTES_MAX = 1 << 20;
-    private static final long BODY_MILLIS_MAX = 10_000;
-
     private final List<HttpEndpoint> endpoints;
     private final boolean allowsChanges;
-    private final Materializer materializer;
 
     public ManagementRoutes(ExtendedActorSystem system) {
         ManagementBackend.Components components = system.settings()
@@ -46,15 +38,14 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                 .orElseThrow(() -> new IllegalStateException("the actor system does not belong to a broker"))
                 .components();
         this.endpoints = endpoints(components);
-        this.allowsChanges = components.settings().get().http().allowsChanges();
-        this.materializer = SystemMaterializer.get(system).materializer();
+        this.allowsChanges = components.allowsChanges();
     }
 
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
         return Stream.of(
                         ProbeEndpoints.endpoints(components),
-                        ClusterEndpoints.endpoints(components),
-                        ProcessEndpoints.endpoints(components),
+                        ClusterEndpoints.endpoints(components.apis().inspection()),
+                        ProcessEndpoints.endpoints(components.apis()),
                         ActionEndpoints.endpoints(components))
                 .flatMap(List::stream)
                 .toList();
@@ -66,7 +57,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
             List<String> segments = new ArrayList<>();
             request.getUri().pathSegments().forEach(segments::add);
             boolean isOtherProviders =
-                    !segments.isEmpty() && Set.of("cluster", "bootstrap").contains(segments.get(0));
+                    !segments.isEmpty() && ManagementServer.OTHER_PROVIDERS.containsKey(segments.get(0));
             return isOtherProviders
                     ? reject() // handled by a later route provider
                     : completeWithFuture(dispatch(request, segments)
@@ -79,15 +70,10 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         for (HttpEndpoint endpoint : endpoints) {
             Optional<List<String>> parameters = endpoint.match(segments);
             if (parameters.isPresent() && endpoint.method().equals(request.method())) {
-                if (!endpoint.method().equals(HttpMethods.POST)) {
-                    request.discardEntityBytes(materializer);
-                }
                 return dispatch(endpoint, parameters.get(), request);
             }
             parameters.ifPresent(found -> otherMethods.add(endpoint.method()));
         }
-        // With an unread body, the connection would close after the response, and the client's next request would fail.
-        request.discardEntityBytes(materializer);
         return CompletableFuture.completedFuture(
                 otherMethods.isEmpty()
                         ? ErrorResponses.of(404, "NOT_FOUND", "no such endpoint")
@@ -97,21 +83,13 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     private CompletionStage<HttpResponse> dispatch(
             HttpEndpoint endpoint, List<String> parameters, HttpRequest request) {
         try {
-            if (endpoint.method().equals(HttpMethods.GET)) {
-                return endpoint.handler().handle(new HttpEndpoint.Request(parameters, ""));
+            String body = "";
+            if (endpoint.method().equals(HttpMethods.POST)) {
+                checkMayChange(request, allowsChanges);
+                body = ((HttpEntity.Strict) request.entity()).getData().utf8String(); // see ManagementServer
             }
-            return request.entity()
-                    .toStrict(BODY_MILLIS_MAX, BODY_BYTES_MAX, materializer)
-                    .handle((body, problem) -> {
-                        if (problem != null) {
-                            return CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(problem)));
-                        }
-                        checkMayChange(request, allowsChanges);
-                        return endpoint.handler()
-                                .handle(new HttpEndpoint.Request(
-                                        parameters, body.getData().utf8String()));
-                    })
-                    .thenCompose(Function.identity());
+            return endpoint.handler()
+                    .handle(new HttpEndpoint.Request(ManagementServer.callerOf(request), parameters, body));
         } catch (RuntimeException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -150,15 +128,5 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                                         ", ",
                                         supported.stream().map(HttpMethod::name).toList()))
                 .addHeader(Allow.create(allowed.toArray(HttpMethod[]::new)));
-    }
-
-    /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */
-    private static HttpResponse unreadableBody(Throwable problem) {
-        HttpResponse response = problem instanceof TimeoutException
-                ? ErrorResponses.of(
-                        408, "BODY_TOO_SLOW", "the request body did not arrive within " + BODY_MILLIS_MAX + " ms")
-                : ErrorResponses.of(
-                        413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
-        return response.addHeader(Connection.create("close"));
     }
 }

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.http;
 import akka.http.javadsl.model.ContentType;
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpResponse;
+import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.observability.health.HealthReport;
 import io.millrace.broker.observability.health.Readiness;
 import java.nio.charset.StandardCharsets;
@@ -20,13 +21,14 @@ final class ProbeEndpoints {
     private record Ready(String status, List<String> missing) {}
 
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
+        InspectionApi api = components.apis().inspection();
         return List.of(
-                HttpEndpoint.json("/alive", () -> new Alive("UP")),
+                HttpEndpoint.json("/alive", request -> new Alive("UP")),
                 HttpEndpoint.get("/ready", request -> CompletableFuture.completedFuture(ready(components.readiness()))),
-                HttpEndpoint.get("/metrics", request -> CompletableFuture.completedFuture(metrics(components))),
-                HttpEndpoint.get("/api/v1/health", request -> components
-                        .health()
-                        .check()
+                HttpEndpoint.get(
+                        "/metrics",
+                        request -> CompletableFuture.completedFuture(metrics(api.metrics(request.caller())))),
+                HttpEndpoint.get("/api/v1/health", request -> api.health(request.caller())
                         .thenApply(report ->
                                 Json.of(report.status() == HealthReport.Status.CRITICAL ? 503 : 200, report))));
     }
@@ -37,8 +39,7 @@ final class ProbeEndpoints {
         return missing.isEmpty() ? Json.ok(new Ready("READY", missing)) : Json.of(503, new Ready("NOT_READY", missing));
     }
 
-    private static HttpResponse metrics(ManagementBackend.Components components) {
-        return HttpResponse.create()
-                .withEntity(PROMETHEUS, components.metrics().scrape().getBytes(StandardCharsets.UTF_8));
+    private static HttpResponse metrics(String text) {
+        return HttpResponse.create().withEntity(PROMETHEUS, text.getBytes(StandardCharsets.UTF_8));
     }
 }

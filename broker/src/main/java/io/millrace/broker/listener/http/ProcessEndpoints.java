@@ -3,7 +3,10 @@ package io.millrace.broker.listener.http;
 import akka.http.javadsl.model.ContentType;
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpResponse;
-import io.millrace.broker.config.ConfiguredValue;
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -19,22 +22,24 @@ final class ProcessEndpoints {
 
     private ProcessEndpoints() {}
 
-    private record Configuration(int brokerId, List<ConfiguredValue> settings) {}
-
-    static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
+    static List<HttpEndpoint> endpoints(Apis apis) {
+        AccessControl access = apis.access();
         return List.of(
                 HttpEndpoint.json(
-                        "/api/v1/configuration",
-                        () -> new Configuration(
-                                components.brokerId(),
-                                ConfiguredValue.allOf(
-                                        components.settings().get().akka()))),
-                HttpEndpoint.json("/api/v1/loggers", LogLevels::page),
-                HttpEndpoint.post(
-                        "/api/v1/loggers",
-                        request -> CompletableFuture.completedFuture(
-                                Json.ok(LogLevels.change(Json.read(request.body(), LogLevels.Change.class))))),
-                HttpEndpoint.get("/api/v1/threads", request -> text(TEXT, ThreadDump.take())),
+                        "/api/v1/configuration", request -> apis.inspection().configuration(request.caller())),
+                HttpEndpoint.json("/api/v1/loggers", request -> {
+                    access.require(request.caller(), Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
+                    return LogLevels.page();
+                }),
+                HttpEndpoint.post("/api/v1/loggers", request -> {
+                    access.require(request.caller(), Operation.ALTER_CONFIGS, Resource.CLUSTER);
+                    return CompletableFuture.completedFuture(
+                            Json.ok(LogLevels.change(Json.read(request.body(), LogLevels.Change.class))));
+                }),
+                HttpEndpoint.get("/api/v1/threads", request -> {
+                    access.require(request.caller(), Operation.DESCRIBE, Resource.CLUSTER);
+                    return text(TEXT, ThreadDump.take());
+                }),
                 HttpEndpoint.get("/api/v1/openapi.yaml", request -> text(YAML, openApi())));
     }
 

@@ -1,9 +1,15 @@
 package io.millrace.broker.listener.http;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
+import com.google.protobuf.util.JsonFormat;
+import io.millrace.broker.error.ApiError;
+import io.millrace.partition.net.ClientText;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -13,13 +19,65 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * The conversion of gRPC responses to the JSON conventions in {@code openapi.yaml}. Protobuf's own printer does not
+ * The conversion between messages and JSON, with the conventions in {@code openapi.yaml}. Protobuf's own printer does not
  * follow them: it prints 64-bit integers as strings and omits unset fields.
  */
-public final class ProtoJson {
+final class ProtoJson {
     private static final Pattern UNDERSCORE = Pattern.compile("_(.)");
 
+    private static final int NUMBER_LENGTH_MAX = 64;
+    private static final Pattern LARGE_EXPONENT = Pattern.compile("[eE][-+]?\\p{Nd}{3}");
+
     private ProtoJson() {}
+
+    /**
+     * Parses a request.
+     *
+     * @throws ApiException INVALID_REQUEST if the JSON is malformed, exceeds a limit or does not match the message
+     */
+    @SuppressWarnings("unchecked") // A message's builder builds the same message type.
+    static <Q extends Message> Q parse(Q prototype, String json) {
+        // Protobuf's JSON parser has no limits of its own, so it gets only what has passed ours.
+        JsonNode tree = Json.read(json, JsonNode.class);
+        checkNumbers(prototype.getDescriptorForType(), tree);
+        Message.Builder builder = prototype.newBuilderForType();
+        try {
+            JsonFormat.parser().merge(tree.toString(), builder);
+            return (Q) builder.build();
+        } catch (InvalidProtocolBufferException e) {
+            // Strip the exception class name that the underlying JSON parser prepends.
+            String problem = String.valueOf(e.getMessage()).replaceFirst("^([a-z]+\\.)+[A-Z]\\w*: ", "");
+            throw new ApiError.InvalidRequest("body", problem).asException();
+        }
+    }
+
+    private static void checkNumbers(Descriptor type, JsonNode object) {
+        for (FieldDescriptor field : type.getFields()) {
+            if (!field.isMapField()) { // The maps in requests contain only strings.
+                checkNumbers(field, object.path(field.getJsonName()));
+                checkNumbers(field, object.path(field.getName()));
+            }
+        }
+    }
+
+    /** Rejects numbers such as {@code "1e999999999"}, which protobuf would expand to all their digits. */
+    private static void checkNumbers(FieldDescriptor field, JsonNode value) {
+        if (value.isArray()) {
+            value.forEach(element -> checkNumbers(field, element));
+        } else if (field.getJavaType() == FieldDescriptor.JavaType.MESSAGE) {
+            if (value.isObject()) {
+                checkNumbers(field.getMessageType(), value);
+            }
+        } else if (field.getLiteType().isPackable()) {
+            String text = value.asText();
+            if (text.length() > NUMBER_LENGTH_MAX
+                    || LARGE_EXPONENT.matcher(text).find()) {
+                throw new ApiError.InvalidRequest(
+                                "body", field.getJsonName() + " is out of range: " + ClientText.escape(text))
+                        .asException();
+            }
+        }
+    }
 
     /** Returns all fields as values that Jackson can write. An unset optional field becomes null. */
     static Map<String, Object> fields(Message message) {
@@ -38,7 +96,7 @@ public final class ProtoJson {
     }
 
     /** Returns the data of a gRPC error with its snake_case keys in lowerCamelCase. */
-    public static Map<String, String> errorData(Map<String, String> data) {
+    static Map<String, String> errorData(Map<String, String> data) {
         Map<String, String> renamed = new TreeMap<>();
         data.forEach((key, value) -> renamed.put(
                 UNDERSCORE.matcher(key).replaceAll(match -> match.group(1).toUpperCase(Locale.ROOT)), value));

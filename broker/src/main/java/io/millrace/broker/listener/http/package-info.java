@@ -1,11 +1,9 @@
 /**
- * The HTTP API for monitoring and administration. It shares Akka Management's port with {@code /cluster/members}, and
- * {@code openapi.yaml} describes it. Start with {@code ManagementRoutes}, which finds the endpoint, checks whether
- * changes are allowed, and maps errors.
+ * The HTTP API for monitoring and administration, a JSON codec over {@code broker.api}. {@code openapi.yaml} describes
+ * it. {@code ManagementServer} owns the port and its limits, and also serves Akka Management's {@code /cluster} routes
+ * and the bootstrap protocol. {@code ManagementRoutes} finds the endpoint and checks whether changes are allowed.
  *
- * <p>Responses and errors are JSON, with the same error reasons as in gRPC. Most data comes from the local metadata.
- * The status of a replica is requested from its broker with a timeout, so a broker that is down cannot block a
- * response.
+ * <p>Responses and errors are JSON, with the same error reasons as in gRPC.
  */
 @NullMarked
 package io.millrace.broker.listener.http;

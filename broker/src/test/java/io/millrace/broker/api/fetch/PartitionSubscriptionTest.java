@@ -10,6 +10,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
@@ -22,6 +23,7 @@ import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestListener;
 import io.millrace.broker.routing.RequestRouter;
+import io.millrace.broker.security.Authorizer;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.model.Payload;
@@ -83,6 +85,7 @@ class PartitionSubscriptionTest {
             PartitionSubscriptionTest::nowMillis));
     private final ResponseMemoryPool memory = new ResponseMemoryPool(() -> 64 << 20);
     private final FetchApi fetchApi = new FetchApi(
+            new AccessControl(Authorizer.ALLOW_ALL),
             topics(),
             new PartitionGateway(
                     List.of(router),

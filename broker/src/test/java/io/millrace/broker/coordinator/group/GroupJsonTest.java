@@ -29,7 +29,7 @@ class GroupJsonTest {
             out-of-order-sequence outcome-unknown overloaded partition-not-owned producer-fenced
             reassignment-rejected replica-failed request-timed-out too-few-brokers too-many-groups
             topic-already-exists unknown-broker unknown-group unknown-member unknown-partition unknown-producer
-            unknown-topic voter-change-rejected
+            unknown-topic voter-change-rejected not-authorized
             """;
 
     @Test

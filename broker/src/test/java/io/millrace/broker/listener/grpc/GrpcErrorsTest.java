@@ -97,6 +97,14 @@ class GrpcErrorsTest {
                         false,
                         "expected_cluster_id",
                         "cluster_id"),
+                row(
+                        new ApiError.NotAuthorized("READ", "TOPIC", "t"),
+                        Code.PERMISSION_DENIED,
+                        ErrorReason.NOT_AUTHORIZED,
+                        false,
+                        "operation",
+                        "resource_type",
+                        "resource"),
                 row(new ApiError.EmptyBatch(), Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, false),
                 row(
                         new ApiError.CompressionNotAllowed(Compression.GZIP, CompressionTypes.of("none,lz4")),

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpEntity;
 import io.millrace.broker.OpenApi;
+import io.millrace.broker.api.inspection.Views;
 import io.millrace.broker.routing.ActiveReassignment;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ReassignmentCause;
@@ -23,8 +24,7 @@ class ClusterEndpointsTest {
 
     @Test
     void allReassignmentsAreCountedAndOnlyFirstAreListed() {
-        ClusterEndpoints.ActiveReassignments shown =
-                ClusterEndpoints.ActiveReassignments.of(Collections.nCopies(101, REASSIGNMENT));
+        Views.ActiveReassignments shown = Views.ActiveReassignments.of(Collections.nCopies(101, REASSIGNMENT));
 
         assertThat(shown.count()).isEqualTo(101);
         assertThat(shown.moves()).hasSize(100).containsOnly(REASSIGNMENT);
@@ -44,8 +44,8 @@ class ClusterEndpointsTest {
                 "balanced",
                 "balanced",
                 List.of(new ControllerReply.Decision(now, 3, "drain broker 2", "1 move")));
-        ClusterEndpoints.ControllerPage page = new ClusterEndpoints.ControllerPage(
-                3, OptionalInt.of(1), ClusterEndpoints.ActiveReassignments.of(List.of(REASSIGNMENT)), controller);
+        Views.ControllerPage page = new Views.ControllerPage(
+                3, OptionalInt.of(1), Views.ActiveReassignments.of(List.of(REASSIGNMENT)), controller);
 
         HttpEntity.Strict entity = (HttpEntity.Strict) Json.ok(page).entity();
         new OpenApi(specification()).checkSchema("Controller", entity.getData().utf8String());

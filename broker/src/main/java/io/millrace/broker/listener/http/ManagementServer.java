@@ -1,0 +1,249 @@
+package io.millrace.broker.listener.http;
+
+import akka.NotUsed;
+import akka.actor.typed.ActorSystem;
+import akka.http.javadsl.Http;
+import akka.http.javadsl.ServerBinding;
+import akka.http.javadsl.model.AttributeKeys;
+import akka.http.javadsl.model.HttpEntities;
+import akka.http.javadsl.model.HttpEntity;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.headers.Connection;
+import akka.http.javadsl.settings.ServerSettings;
+import akka.japi.function.Function;
+import akka.management.javadsl.AkkaManagement;
+import akka.stream.KillSwitch;
+import akka.stream.KillSwitches;
+import akka.stream.SharedKillSwitch;
+import akka.stream.javadsl.Flow;
+import akka.util.ByteString;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.HostPort;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.security.Operation;
+import io.millrace.broker.security.Resource;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.partition.net.ReceiveMemoryPool;
+import java.io.ByteArrayOutputStream;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The server on the HTTP port. It serves the routes of all of Akka Management's providers, but binds the port itself,
+ * so that its checks and limits apply to every route. A route gets only requests that have passed the
+ * {@link HostFilter} and whose body is completely in memory. Thread-safe.
+ */
+public final class ManagementServer {
+    /** The first path segment of the routes that are not ours, and the cluster operation that each requires. */
+    static final Map<String, Operation> OTHER_PROVIDERS =
+            Map.of("cluster", Operation.DESCRIBE, "bootstrap", Operation.CLUSTER_ACTION);
+
+    private static final Logger LOG = LoggerFactory.getLogger(ManagementServer.class);
+
+    /** The paths that orchestrators probe, under names that the broker cannot know. They reveal only readiness. */
+    private static final Set<String> PROBES = Set.of("/ready", "/alive");
+
+    private static final int BODY_BYTES_MAX = 1 << 20;
+
+    /** Overrides for {@code akka.http.server}. */
+    private static final String AKKA_SETTINGS =
+            """
+            akka.http.server {
+              remote-address-attribute = on
+              # Above our own limit, so that a new connection is accepted while evicted ones are closing.
+              max-connections = 384
+              linger-timeout = 1 s
+              socket-options.so-receive-buffer-size = 64 KiB
+              parsing {
+                max-header-count = 48
+                max-header-value-length = 4096
+                max-content-length = infinite
+                # Akka would log every malformed request.
+                error-logging-verbosity = off
+                illegal-header-warnings = off
+              }
+            }
+            """;
+
+    /**
+     * The limits of the port.
+     *
+     * @param connectionsMax beyond this, the connection whose last request is the oldest is closed
+     * @param requestInterval a connection is closed if the headers of its next request are not complete within this
+     *     time, which covers both idle and slow clients; it exceeds the duration of the longest operation
+     * @param bodiesBytesMax the limit on all partly received bodies
+     */
+    record Limits(int connectionsMax, Duration requestInterval, Duration bodyTimeout, long bodiesBytesMax) {
+        static final Limits DEFAULT = new Limits(256, Duration.ofSeconds(75), Duration.ofSeconds(10), 8 << 20);
+    }
+
+    private final ActorSystem<?> system;
+    private final Function<HttpRequest, CompletionStage<HttpResponse>> routes;
+    private final HostFilter hosts;
+    private final AccessControl access;
+    private final Limits limits;
+    private final ReceiveMemoryPool bodies;
+    private final RateLimitedLog evictions = new RateLimitedLog(LOG);
+
+    /** The open connections, least recently used first. */
+    private final Set<KillSwitch> connections = new LinkedHashSet<>();
+
+    ManagementServer(
+            ActorSystem<?> system,
+            Function<HttpRequest, CompletionStage<HttpResponse>> routes,
+            HostFilter hosts,
+            AccessControl access,
+            Limits limits) {
+        this.system = system;
+        this.routes = routes;
+        this.hosts = hosts;
+        this.access = access;
+        this.limits = limits;
+        this.bodies = new ReceiveMemoryPool(limits.bodiesBytesMax());
+    }
+
+    /** Opens the port. It stays open until the actor system terminates. */
+    public static CompletionStage<ServerBinding> bind(
+            ActorSystem<?> system, BrokerSettings settings, AccessControl access) {
+        var routes = AkkaManagement.get(system).getRoutes().handler(system);
+        return new ManagementServer(system, routes, new HostFilter(settings), access, Limits.DEFAULT)
+                .bind(settings.http().address());
+    }
+
+    CompletionStage<ServerBinding> bind(HostPort address) {
+        return Http.get(system)
+                .newServerAt(address.host(), address.port())
+                .withSettings(ServerSettings.create(ConfigFactory.parseString(AKKA_SETTINGS)
+                        .withFallback(system.settings().config())))
+                .bindFlow(Flow.fromMaterializer((materializer, attributes) -> newConnection()));
+    }
+
+    static RequestContext callerOf(HttpRequest request) {
+        return RequestContext.anonymous(request.getAttribute(AttributeKeys.remoteAddress)
+                .flatMap(remote -> remote.getAddress().map(host -> new InetSocketAddress(host, remote.getPort())))
+                .map(ConnectionId::new)
+                .orElse(ConnectionId.UNKNOWN));
+    }
+
+    /** Returns the handler of one connection. Akka closes the connection when the handler completes. */
+    private Flow<HttpRequest, HttpResponse, NotUsed> newConnection() {
+        SharedKillSwitch connection = KillSwitches.shared("http-connection");
+        markUsed(connection);
+        return Flow.of(HttpRequest.class)
+                .idleTimeout(limits.requestInterval())
+                .onErrorComplete()
+                .via(connection.flow())
+                .mapAsync(1, request -> {
+                    markUsed(connection);
+                    return handle(request);
+                })
+                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> forget(connection)));
+    }
+
+    private synchronized void markUsed(KillSwitch connection) {
+        connections.remove(connection);
+        connections.add(connection);
+        if (connections.size() > limits.connectionsMax()) {
+            KillSwitch oldest = connections.iterator().next();
+            connections.remove(oldest);
+            oldest.shutdown();
+            evictions.warn(
+                    "The HTTP port has reached its limit of {} connections; closed the least recently used one",
+                    limits.connectionsMax());
+        }
+    }
+
+    private synchronized void forget(KillSwitch connection) {
+        connections.remove(connection);
+    }
+
+    private CompletionStage<HttpResponse> handle(HttpRequest request) {
+        return receiveBody(request)
+                .handle((body, thrown) -> thrown == null
+                        ? route(request.withEntity(
+                                HttpEntities.create(request.entity().getContentType(), body)))
+                        : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))))
+                .thenCompose(response -> response)
+                .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown)));
+    }
+
+    private CompletionStage<HttpResponse> route(HttpRequest request) {
+        if (!PROBES.contains(request.getUri().path())) {
+            hosts.check(request);
+        }
+        Iterator<String> segments = request.getUri().pathSegments().iterator();
+        Operation required = segments.hasNext() ? OTHER_PROVIDERS.get(segments.next()) : null;
+        if (required != null) {
+            access.require(callerOf(request), required, Resource.CLUSTER);
+        }
+        try {
+            return routes.apply(request);
+        } catch (Exception e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    /** Collects the body, and charges its bytes as they arrive. */
+    private CompletionStage<ByteString> receiveBody(HttpRequest request) {
+        if (request.entity() instanceof HttpEntity.Strict strict
+                && strict.getData().size() <= BODY_BYTES_MAX) {
+            return CompletableFuture.completedFuture(strict.getData());
+        }
+        SharedKillSwitch eviction = KillSwitches.shared("http-body");
+        ReceiveMemoryPool.Account account = bodies.open(
+                callerOf(request).connection().remoteAddress().getAddress(),
+                () -> eviction.abort(
+                        new ApiError.Overloaded("too many request bodies are being received", limits.bodiesBytesMax())
+                                .asException()));
+        return request.entity()
+                .getDataBytes()
+                .via(eviction.flow())
+                .completionTimeout(limits.bodyTimeout())
+                .limitWeighted(BODY_BYTES_MAX, chunk -> (long) chunk.size())
+                .runFold(
+                        new ByteArrayOutputStream(),
+                        (body, chunk) -> {
+                            // Copied, because a body of one-byte chunks would otherwise take many times its size.
+                            account.charge(chunk.size());
+                            body.writeBytes(chunk.toArray());
+                            return body;
+                        },
+                        system)
+                .whenComplete((body, thrown) -> account.close())
+                .thenApply(body -> ByteString.fromArrayUnsafe(body.toByteArray()));
+    }
+
+    /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */
+    private HttpResponse unreadableBody(Throwable problem) {
+        HttpResponse response;
+        if (problem instanceof ApiException) {
+            response = ErrorResponses.of(problem);
+        } else if (problem instanceof TimeoutException) {
+            response = ErrorResponses.of(
+                    408,
+                    "BODY_TOO_SLOW",
+                    "the request body did not arrive within "
+                            + limits.bodyTimeout().toMillis() + " ms");
+        } else {
+            response = ErrorResponses.of(
+                    413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
+        }
+        return response.addHeader(Connection.create("close"));
+    }
+}

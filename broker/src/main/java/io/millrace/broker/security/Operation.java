@@ -1,0 +1,17 @@
+package io.millrace.broker.security;
+
+/** What a caller wants to do with a resource. The names and their meanings are those of Kafka's ACL operations. */
+public enum Operation {
+    READ,
+    WRITE,
+    CREATE,
+    DELETE,
+    ALTER,
+    DESCRIBE,
+    DESCRIBE_CONFIGS,
+    ALTER_CONFIGS,
+    /** Obtain a producer id. */
+    IDEMPOTENT_WRITE,
+    /** Send a request that only brokers send to each other. */
+    CLUSTER_ACTION
+}

@@ -1,0 +1,28 @@
+package io.millrace.broker.security;
+
+import io.millrace.protocol.TopicName;
+
+/**
+ * The object of an operation. It need not exist.
+ *
+ * @param name the name as the caller gave it, which has not been validated; empty for the cluster
+ */
+public record Resource(Type type, String name) {
+    public static final Resource CLUSTER = new Resource(Type.CLUSTER, "");
+
+    /** The kinds of resources. */
+    public enum Type {
+        TOPIC,
+        GROUP,
+        CLUSTER
+    }
+
+    /** Returns the resource that protects a topic. Internal topics hold the data of all users, so for them it is the cluster. */
+    public static Resource topic(String name) {
+        return TopicName.isInternal(name) ? CLUSTER : new Resource(Type.TOPIC, name);
+    }
+
+    public static Resource group(String name) {
+        return new Resource(Type.GROUP, name);
+    }
+}
