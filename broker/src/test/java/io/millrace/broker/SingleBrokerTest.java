@@ -2,6 +2,7 @@ package io.millrace.broker;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -16,6 +17,7 @@ import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.DescribeTopicResponse;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.FetchPartition;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
@@ -34,6 +36,7 @@ import io.millrace.protocol.v1.Topic;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -95,6 +98,35 @@ class SingleBrokerTest extends SingleBrokerTestBase {
         assertThat(messages.fetch(fetch(topic, 0, 0).setMaxBytes(100_000).build())
                         .getRecordsCount())
                 .isEqualTo(1);
+    }
+
+    @Test
+    void fetchReturnsTheOffsetToFetchNext() {
+        String topic = newTopic(1);
+        messages.produce(batches(topic, batch("a", "b", "c")));
+
+        FetchRequest.Builder oneRecord = fetch(topic, 0, 1).setMaxBytes(1);
+        assertThat(messages.fetch(oneRecord.build()).getNextOffset()).isEqualTo(2);
+        assertThat(messages.fetch(oneRecord
+                                .setFormat(FetchRequest.Format.RECORD_BATCHES)
+                                .build())
+                        .getNextOffset())
+                .isEqualTo(3);
+        assertThat(messages.fetch(fetch(topic, 0, 3).build()).getNextOffset()).isEqualTo(3);
+    }
+
+    @Test
+    void elementsAreLimitedBeforeParsing() {
+        GetMetadataRequest topics = GetMetadataRequest.newBuilder()
+                .addAllTopics(Collections.nCopies(30_000, "t"))
+                .build();
+        FetchRequest partitions = FetchRequest.newBuilder()
+                .addAllPartitions(Collections.nCopies(1_000_000, FetchPartition.getDefaultInstance()))
+                .build();
+
+        assertThatThrownBy(() -> cluster.getMetadata(topics)).hasMessageContaining("more than 20000 entries");
+        assertThatThrownBy(() -> messages.withCompression("gzip").fetch(partitions))
+                .hasMessageContaining("more than 20000 entries");
     }
 
     @Test

@@ -5,6 +5,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.SettingsLoader;
+import io.millrace.broker.security.Authorizer;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -40,8 +41,12 @@ final class TestBroker implements AutoCloseable {
     }
 
     static TestBroker start(Path directory, Map<String, String> overrides) throws Exception {
+        return start(directory, overrides, Authorizer.ALLOW_ALL);
+    }
+
+    static TestBroker start(Path directory, Map<String, String> overrides, Authorizer authorizer) throws Exception {
         BrokerSettings settings = settings(directory, overrides);
-        TestBroker started = startUnready(settings);
+        TestBroker started = new TestBroker(Broker.start(settings, authorizer), settings);
         started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
         return started;
     }

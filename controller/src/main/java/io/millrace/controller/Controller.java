@@ -28,12 +28,15 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.controller.reassignment.AutoChangeScheduler;
 import io.millrace.controller.reassignment.ReplicaBalanceManager;
+import io.millrace.partition.net.ClientText;
+import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.raft.routing.PeerRouter;
 import java.time.Clock;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.slf4j.LoggerFactory;
 
 /**
  * The cluster's controller actor. It takes one request at a time, lets {@link ControllerDecisions} decide, commits the
@@ -67,6 +70,9 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             new ControllerReply.Unavailable("the controller is not active yet");
     private static final String SUPERSEDED = "this controller was superseded by another one";
 
+    private static final int DECISION_LENGTH_MAX = 2_000;
+
+    private final RateLimitedLog rejections = new RateLimitedLog(LoggerFactory.getLogger(Controller.class));
     private final TimerScheduler<ControllerCommand> timers;
     private final int brokerId;
     private final MetadataView view;
@@ -159,11 +165,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 backoff,
                 clock,
                 new EpochListener());
-        this.requests = new RequestQueue(
-                timers,
-                settings,
-                proposer::nextId,
-                (request, reply) -> logDecision(DecisionLog.describe(request), ReplyFormatter.format(reply)));
+        this.requests = new RequestQueue(timers, settings, proposer::nextId, this::logReply);
         this.autoChanges =
                 new AutoChangeScheduler(reassignmentSettings, replicaBalance, proposer::propose, monotonicMillis);
         this.metadataSubscriber = context.messageAdapter(MetadataView.State.class, state -> MetadataChanged.INSTANCE);
@@ -486,6 +488,20 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                         replicaBalance.status(view.current()),
                         decisionLog.latestFirst()));
         return this;
+    }
+
+    /** Logs every change. A client can cause any number of other replies, so those are rate-limited. */
+    private void logReply(ControllerCommand.Request request, ControllerReply reply) {
+        String description = ClientText.escape(DecisionLog.describe(request), DECISION_LENGTH_MAX);
+        String outcome = ClientText.escape(ReplyFormatter.format(reply), DECISION_LENGTH_MAX);
+        if (reply instanceof ControllerReply.Committed
+                || reply instanceof ControllerReply.LeaderTransferred
+                || reply instanceof ControllerReply.OutcomeUnknown) {
+            logDecision(description, outcome);
+        } else {
+            recordDecision(description, outcome);
+            rejections.info("{}: {}", description, outcome);
+        }
     }
 
     private void logDecision(String request, String outcome) {

@@ -10,7 +10,6 @@ import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.Connection;
-import akka.http.javadsl.settings.ServerSettings;
 import akka.japi.function.Function;
 import akka.management.javadsl.AkkaManagement;
 import akka.stream.KillSwitch;
@@ -18,7 +17,7 @@ import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Flow;
 import akka.util.ByteString;
-import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.Config;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ConnectionId;
@@ -61,26 +60,6 @@ public final class ManagementServer {
 
     private static final int BODY_BYTES_MAX = 1 << 20;
 
-    /** Overrides for {@code akka.http.server}. */
-    private static final String AKKA_SETTINGS =
-            """
-            akka.http.server {
-              remote-address-attribute = on
-              # Above our own limit, so that a new connection is accepted while evicted ones are closing.
-              max-connections = 384
-              linger-timeout = 1 s
-              socket-options.so-receive-buffer-size = 64 KiB
-              parsing {
-                max-header-count = 48
-                max-header-value-length = 4096
-                max-content-length = infinite
-                # Akka would log every malformed request.
-                error-logging-verbosity = off
-                illegal-header-warnings = off
-              }
-            }
-            """;
-
     /**
      * The limits of the port.
      *
@@ -90,7 +69,13 @@ public final class ManagementServer {
      * @param bodiesBytesMax the limit on all partly received bodies
      */
     record Limits(int connectionsMax, Duration requestInterval, Duration bodyTimeout, long bodiesBytesMax) {
-        static final Limits DEFAULT = new Limits(256, Duration.ofSeconds(75), Duration.ofSeconds(10), 8 << 20);
+        /** Derives the limits from Akka's, which bound the headers and are set in {@code reference.conf}. */
+        static Limits of(Config config) {
+            Config akka = config.getConfig("akka.http.server");
+            // Two thirds, so that Akka accepts new connections while evicted ones are closing.
+            int connectionsMax = Math.max(1, akka.getInt("max-connections") * 2 / 3);
+            return new Limits(connectionsMax, akka.getDuration("idle-timeout"), Duration.ofSeconds(10), 8 << 20);
+        }
     }
 
     private final ActorSystem<?> system;
@@ -122,15 +107,13 @@ public final class ManagementServer {
     public static CompletionStage<ServerBinding> bind(
             ActorSystem<?> system, BrokerSettings settings, AccessControl access) {
         var routes = AkkaManagement.get(system).getRoutes().handler(system);
-        return new ManagementServer(system, routes, new HostFilter(settings), access, Limits.DEFAULT)
+        return new ManagementServer(system, routes, new HostFilter(settings), access, Limits.of(settings.akka()))
                 .bind(settings.http().address());
     }
 
     CompletionStage<ServerBinding> bind(HostPort address) {
         return Http.get(system)
                 .newServerAt(address.host(), address.port())
-                .withSettings(ServerSettings.create(ConfigFactory.parseString(AKKA_SETTINGS)
-                        .withFallback(system.settings().config())))
                 .bindFlow(Flow.fromMaterializer((materializer, attributes) -> newConnection()));
     }
 

@@ -1,0 +1,180 @@
+package io.millrace.broker.listener.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.http.javadsl.model.HttpResponse;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.HostPort;
+import io.millrace.broker.config.SettingsLoader;
+import io.millrace.broker.security.Authorizer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests the checks and limits of the HTTP port over real sockets, with a route that accepts everything. */
+class ManagementServerTest {
+    private static final BrokerSettings SETTINGS = SettingsLoader.load(
+            Optional.empty(),
+            Map.of(),
+            Map.of(
+                    "millrace.http.advertised-host", "broker-1.example",
+                    "millrace.http.allowed-hosts.0", "Proxy.example",
+                    "millrace.cluster.seeds.0", "seed.example:9192"));
+    private static final ActorTestKit KIT = ActorTestKit.create(
+            ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
+    private static final Duration LONG = Duration.ofMinutes(1);
+    private static final Duration SHORT = Duration.ofMillis(300);
+    private static final int PORT = bind(100, LONG, LONG);
+
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
+
+    private static int bind(int connectionsMax, Duration requestInterval, Duration bodyTimeout) {
+        return new ManagementServer(
+                        KIT.system(),
+                        request -> CompletableFuture.completedFuture(HttpResponse.create()),
+                        new HostFilter(SETTINGS),
+                        new AccessControl(Authorizer.ALLOW_ALL),
+                        new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19))
+                .bind(new HostPort("127.0.0.1", 0))
+                .toCompletableFuture()
+                .join()
+                .localAddress()
+                .getPort();
+    }
+
+    private static Socket send(int port, String text) throws IOException {
+        Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
+        socket.setSoTimeout(30_000);
+        socket.getOutputStream().write(text.getBytes(StandardCharsets.UTF_8));
+        return socket;
+    }
+
+    private static int status(Socket socket) throws IOException {
+        return Integer.parseInt(
+                new String(socket.getInputStream().readNBytes(12), StandardCharsets.UTF_8).substring(9));
+    }
+
+    private static int status(int port, String request) throws IOException {
+        try (Socket socket = send(port, request)) {
+            return status(socket);
+        }
+    }
+
+    private static String get(String path, String host) {
+        return "GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\n\r\n";
+    }
+
+    private static String post(int declaredBytes, int sentBytes) {
+        return "POST /x HTTP/1.1\r\nHost: localhost\r\nContent-Length: " + declaredBytes + "\r\n\r\n"
+                + "x".repeat(sentBytes);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "127.0.0.1:9192,200",
+        "10.1.2.3,200",
+        "[::1]:9192,200",
+        "LOCALHOST:1,200",
+        "broker-1.example.,200",
+        "proxy.example,200",
+        "seed.example:9192,200",
+        "evil.example,403",
+        "localhost.evil.example,403",
+        "127.0.0.1.evil.example,403",
+        "evil.proxy.example,403"
+    })
+    void hostMustBeAnAddressOrAKnownName(String host, int expected) throws IOException {
+        for (String path : List.of("/metrics", "/cluster/members", "/bootstrap/status", "/ready/../metrics")) {
+            assertThat(status(PORT, get(path, host))).as(path).isEqualTo(expected);
+        }
+        assertThat(status(PORT, get("/ready", host))).isEqualTo(200);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "http://localhost:9192,200",
+        "https://proxy.example,200",
+        "http://localhost:3000,403",
+        "http://10.1.2.3:9192,403",
+        "http://evil.example,403",
+        "null,403",
+        "::,403"
+    })
+    void originMustBeThisPortOrAnAllowedHost(String origin, int expected) throws IOException {
+        assertThat(status(PORT, get("/metrics", "localhost:9192\r\nOrigin: " + origin)))
+                .isEqualTo(expected);
+    }
+
+    @Test
+    void bodyIsLimitedInSizeAndTime() throws IOException {
+        assertThat(status(PORT, post(1 << 20, 1 << 20))).isEqualTo(200);
+        assertThat(status(PORT, post(2 << 20, (1 << 20) + 1))).isEqualTo(413);
+        assertThat(status(bind(100, LONG, SHORT), post(10, 5))).isEqualTo(408);
+    }
+
+    @Test
+    void stalledBodyIsEvictedWhenMemoryIsFull() throws Exception {
+        int port = bind(100, LONG, LONG);
+        try (Socket first = send(port, post(1 << 20, 1_000_000));
+                Socket second = send(port, post(1 << 20, 1_000_000))) {
+            CompletableFuture<Integer> evicted = new CompletableFuture<>();
+            for (Socket socket : List.of(first, second)) {
+                new Thread(() -> {
+                            try {
+                                evicted.complete(status(socket));
+                            } catch (SocketException e) {
+                                evicted.complete(
+                                        429); // The reset for the unread rest of the body overtook the response.
+                            } catch (IOException e) {
+                                evicted.completeExceptionally(e);
+                            }
+                        })
+                        .start();
+            }
+
+            assertThat(evicted.get()).isEqualTo(429);
+            assertThat(status(port, post(100_000, 100_000))).isEqualTo(200);
+        }
+    }
+
+    @Test
+    void connectionWithoutACompleteRequestIsClosed() throws IOException {
+        int port = bind(100, SHORT, LONG);
+        try (Socket idle = send(port, "");
+                Socket slow = send(port, "GET /metrics HTTP/1.1\r\nHo")) {
+            assertThat(idle.getInputStream().readAllBytes()).isEmpty();
+            assertThat(slow.getInputStream().readAllBytes()).isEmpty();
+        }
+    }
+
+    @Test
+    void newConnectionReplacesTheLeastRecentlyUsedOne() throws IOException {
+        int port = bind(1, LONG, LONG);
+        try (Socket old = send(port, get("/alive", "localhost"))) {
+            assertThat(status(old)).isEqualTo(200);
+
+            assertThat(status(port, get("/alive", "localhost"))).isEqualTo(200);
+
+            old.getInputStream().transferTo(OutputStream.nullOutputStream());
+            assertThat(old.getInputStream().read()).isEqualTo(-1);
+        }
+    }
+}
