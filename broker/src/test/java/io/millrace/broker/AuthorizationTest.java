@@ -16,11 +16,15 @@ import io.grpc.ClientCall;
 import io.grpc.StatusRuntimeException;
 import io.grpc.protobuf.ProtoUtils;
 import io.grpc.stub.ClientCalls;
+import io.grpc.stub.StreamObserver;
 import io.millrace.broker.listener.http.RegisteredEndpoints;
 import io.millrace.broker.security.Principal;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
+import io.millrace.protocol.v1.ConsumeRequest;
+import io.millrace.protocol.v1.ConsumeResponse;
+import io.millrace.protocol.v1.ConsumeSubscription;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchOffsetsRequest;
@@ -47,6 +51,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -54,12 +59,14 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests that every gRPC method and every HTTP endpoint asks the authorizer, against a real broker. */
+@Tag("slow")
 class AuthorizationTest {
     /** The requests for methods whose empty request names no resource. */
     private static final Map<String, String> REQUESTS = Map.of(
@@ -71,8 +78,7 @@ class AuthorizationTest {
             Set.of("ListTopics", "ListGroups", "GET /api/v1/topics", "GET /api/v1/groups");
 
     /** These reveal nothing about the cluster. */
-    private static final Set<String> OPEN =
-            Set.of("GetNativeEndpoint", "GET /alive", "GET /ready", "GET /api/v1/openapi.yaml");
+    private static final Set<String> OPEN = Set.of("GET /alive", "GET /ready", "GET /api/v1/openapi.yaml");
 
     private static final List<String> CHECKS = new CopyOnWriteArrayList<>();
     private static final HttpClient HTTP = HttpClient.newHttpClient();
@@ -87,7 +93,9 @@ class AuthorizationTest {
     static void start(@TempDir Path directory) throws Exception {
         broker = TestBroker.start(directory, Map.of(), (principal, client, operation, resource) -> {
             String check = (operation + " " + resource.type() + " " + resource.name()).strip();
-            CHECKS.add(check);
+            if (!resource.name().equals("g")) { // A Consume stream may still be leaving when the next test starts.
+                CHECKS.add(check);
+            }
             return principal.equals(Principal.ANONYMOUS)
                     && client.getAddress().isLoopbackAddress()
                     && allowed.test(check);
@@ -137,6 +145,7 @@ class AuthorizationTest {
                 .flatMap(type -> type.getFile().getServices().stream())
                 .flatMap(service -> service.getMethods().stream())
                 .filter(method -> !LISTINGS.contains(method.getName()) && !OPEN.contains(method.getName()))
+                .filter(method -> !method.getName().equals("Consume")) // has its own test
                 .map(method -> Named.of(method.getName(), method));
     }
 
@@ -168,6 +177,37 @@ class AuthorizationTest {
 
         assertThat(outcomes).singleElement().asString().contains("NOT_AUTHORIZED");
         assertThat(CHECKS).hasSize(1);
+    }
+
+    /** The stream is built from the group and fetch operations, so its first check is that of the join. */
+    @Test
+    void consumeStreamFailsIfTheJoinIsDenied() {
+        CompletableFuture<String> outcome = new CompletableFuture<>();
+        allow(check -> false);
+
+        GroupServiceGrpc.newStub(broker.channel())
+                .consume(new StreamObserver<>() {
+                    @Override
+                    public void onNext(ConsumeResponse response) {
+                        outcome.complete(response.toString());
+                    }
+
+                    @Override
+                    public void onError(Throwable thrown) {
+                        outcome.complete(thrown.getMessage());
+                    }
+
+                    @Override
+                    public void onCompleted() {
+                        outcome.complete("completed");
+                    }
+                })
+                .onNext(ConsumeRequest.newBuilder()
+                        .setSubscribe(
+                                ConsumeSubscription.newBuilder().setGroup("g").addTopics("public"))
+                        .build());
+
+        assertThat(outcome.join()).startsWith("PERMISSION_DENIED").contains("READ", "GROUP 'g'");
     }
 
     static Stream<String> httpEndpoints() {

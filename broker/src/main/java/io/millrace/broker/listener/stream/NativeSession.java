@@ -66,7 +66,10 @@ record NativeSession<Q extends Message>(
                 FetchStreamRequest.getDefaultInstance(),
                 FETCH_BYTES_MAX,
                 false,
-                request -> api.apply(request).thenApply(ResponseFrame::ofFetch),
+                request -> {
+                    long offset = request.getRequest().getOffset();
+                    return api.apply(request).thenApply(response -> ResponseFrame.ofFetch(response, offset));
+                },
                 (id, error) -> FetchStreamResponse.newBuilder()
                         .setCorrelationId(id)
                         .setError(error)

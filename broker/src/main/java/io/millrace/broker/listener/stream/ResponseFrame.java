@@ -49,9 +49,14 @@ final class ResponseFrame {
      * Encodes a fetch response, and opens its segment file if it has one. If the file was deleted since the read, the
      * response is empty, and the client's next fetch gets the error.
      */
-    static ResponseFrame ofFetch(OutboundResponse<FetchStreamResponse> response) {
+    static ResponseFrame ofFetch(OutboundResponse<FetchStreamResponse> response, long requestedOffset) {
         FileSlice files = response.files();
-        return files != null && files.open()
+        if (files != null && !files.open()) {
+            FetchStreamResponse.Builder empty = response.message().toBuilder();
+            empty.getResponseBuilder().setNextOffset(requestedOffset); // otherwise the client would skip the records
+            return of(empty.build(), response.onSent());
+        }
+        return files != null
                 ? new ResponseFrame(
                         List.of(encodeHead(response.message(), files.sizeBytes())), files, response.onSent())
                 : of(response.message(), response.onSent());

@@ -95,10 +95,8 @@ class RequestParserTest {
     @Test
     void unknownFieldsAreToleratedUpToTheirLimit() {
         FetchRequest type = FetchRequest.getDefaultInstance();
-        assertThat(RequestParser.parse(type, ByteBuffer.wrap(HexFormat.of().parseHex("f80700")))
-                        .getUnknownFields()
-                        .hasField(127))
-                .isTrue();
+        assertThat(RequestParser.parse(type, ByteBuffer.wrap(HexFormat.of().parseHex("f80700"))))
+                .isEqualTo(type);
 
         assertRejected(type, HexFormat.of().parseHex("f80700".repeat(10_001)), "message", "unknown fields");
         // Protobuf treats a known field with the wrong wire type as unknown.

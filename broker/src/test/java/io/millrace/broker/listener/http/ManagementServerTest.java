@@ -33,8 +33,8 @@ class ManagementServerTest {
             Map.of(),
             Map.of(
                     "millrace.http.advertised-host", "broker-1.example",
-                    "millrace.http.allowed-hosts.0", "Proxy.example",
-                    "millrace.cluster.seeds.0", "seed.example:9192"));
+                    "millrace.http.allowed-hosts", "Proxy.example",
+                    "millrace.cluster.seeds", "seed.example:9192"));
     private static final ActorTestKit KIT = ActorTestKit.create(
             ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
     private static final Duration LONG = Duration.ofMinutes(1);
