@@ -123,7 +123,7 @@ public final class Broker implements AutoCloseable {
                             settings, directory, listeners, bootstrap, readiness, management, metrics, authorizer)),
                     settings.cluster().name(),
                     ActorSystemSetup.create(
-                            BootstrapSetup.create(ReplicationNetwork.withRole(settings, listeners.peers())),
+                            BootstrapSetup.create(ReplicationNetwork.withRole(settings)),
                             management,
                             bootstrap,
                             listeners.limits(),

@@ -74,10 +74,9 @@ public final class ReplicationNetwork {
     }
 
     /** Returns the actor system's configuration with the role that publishes the replication port. */
-    public static Config withRole(BrokerSettings settings, PeerConnections connections) {
-        int port = settings.cluster().replicationPort();
+    public static Config withRole(BrokerSettings settings) {
         List<String> roles = new ArrayList<>(settings.akka().getStringList(ROLES));
-        roles.add(ROLE_PREFIX + (port == 0 ? connections.port() : port));
+        roles.add(ROLE_PREFIX + settings.cluster().replicationPort());
         return ConfigFactory.parseMap(Map.of(ROLES, roles)).withFallback(settings.akka());
     }
 

@@ -69,16 +69,6 @@ public record BrokerSettings(
         long reassignmentBytesPerSecond,
         Config akka) {
 
-    /**
-     * Returns whether this broker will bind the port. Until it does, the operating system may hand the port out as a
-     * free one.
-     */
-    public boolean needsPort(int port) {
-        return port == cluster.bind().port()
-                || port == clientListener.address().port()
-                || port == http.address().port();
-    }
-
     /** Returns the four addresses that the broker listens on. */
     public List<ListenAddress> listenAddresses() {
         String host = cluster.bind().host().equals(cluster.address().host()) ? "cluster.host" : "cluster.bind-host";
