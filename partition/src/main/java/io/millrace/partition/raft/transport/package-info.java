@@ -3,12 +3,13 @@
  * as opaque frames.
  *
  * <pre>
- *  any thread -- send --&gt; outbound connection == TCP ==&gt; inbound connection --&gt; FrameReceiver of the member
- *                         the sender writes directly     one thread reads all
+ *  any thread -- send --&gt; OutboundConnection == TCP ==&gt; InboundConnection --&gt; FrameReceiver of the member
+ *                         queue, written by Netty       admitted by            bounded by
+ *                                                       PeerListener           ReceiverRegistry
  * </pre>
  *
  * <p>Each direction has its own connection. Artery carries the messages while there is none, but uses several threads
- * on each side per message (decision 023).
+ * on each side per message. {@code ArterySendWindows} bounds the bytes in its queues. Decision 023 lists all limits.
  */
 @NullMarked
 package io.millrace.partition.raft.transport;
