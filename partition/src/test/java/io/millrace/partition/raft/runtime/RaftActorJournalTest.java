@@ -100,7 +100,7 @@ class RaftActorJournalTest {
     private void assertHonorsTermAndVote(
             EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member) {
         long term = member.getState().term();
-        LogPosition ahead = new LogPosition(1_000, term);
+        LogPosition ahead = new LogPosition(1_000, Math.max(1, term));
         Optional<NodeId> vote = member.getState().toHardState().vote();
         if (vote.isPresent()) {
             NodeId other = vote.get().equals(SECOND) ? THIRD : SECOND;
