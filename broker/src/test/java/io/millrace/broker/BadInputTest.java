@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.millrace.broker.storage.StartupException;
+import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatch;
@@ -362,7 +363,7 @@ class BadInputTest extends SingleBrokerTestBase {
             GrpcError error = failure(() -> create(name, 1, 1));
             assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
             assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_TOPIC_NAME);
-            assertThat(error.data()).containsEntry("topic", name);
+            assertThat(error.data()).containsEntry("topic", ClientText.escape(name));
         }
         for (int partitions : new int[] {0, -1, 1_000_000}) {
             GrpcError error = failure(() -> create("t", partitions, 1));
