@@ -39,7 +39,7 @@ import java.util.stream.Stream;
  */
 public final class ProcessCluster implements AutoCloseable {
     /** The timeout for any condition. It is generous because build machines are shared. */
-    static final Duration TIMEOUT = Duration.ofMinutes(3);
+    public static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /**
      * The port range is below those of the quickstart and of embedded clusters. Their tests run concurrently and could
@@ -219,6 +219,18 @@ public final class ProcessCluster implements AutoCloseable {
         return replicationPorts[id - 1];
     }
 
+    public int clientPort(int id) {
+        return clientPorts[id - 1];
+    }
+
+    public int clusterPort(int id) {
+        return clusterPorts[id - 1];
+    }
+
+    public int httpPort(int id) {
+        return URI.create("http://" + http.get(id - 1)).getPort();
+    }
+
     /** Returns a new client with default settings. */
     public MillraceClient client() {
         return MillraceClient.builder().bootstrap(String.join(",", addresses())).build();
@@ -233,7 +245,7 @@ public final class ProcessCluster implements AutoCloseable {
      *
      * @param javaOptions the options, separated by spaces
      */
-    void start(int id, String javaOptions) throws IOException {
+    public void start(int id, String javaOptions) throws IOException {
         startThrough(id, List.of(), javaOptions);
     }
 
@@ -357,7 +369,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     /** Returns everything that a broker has logged so far, across restarts. */
-    String log(int id) {
+    public String log(int id) {
         try {
             return Files.readString(outputOf(id));
         } catch (IOException e) {
@@ -419,7 +431,7 @@ public final class ProcessCluster implements AutoCloseable {
         return Optional.ofNullable(brokers.get(id));
     }
 
-    long pid(int id) {
+    public long pid(int id) {
         return Objects.requireNonNull(brokers.get(id)).pid();
     }
 
@@ -489,7 +501,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     /** Returns a broker's JSON response for the path, or empty if the request fails. */
-    Optional<JsonNode> page(int broker, String path) {
+    public Optional<JsonNode> page(int broker, String path) {
         return get(broker, path)
                 .filter(response -> response.statusCode() == 200)
                 .map(response -> json(response.body()));
