@@ -16,7 +16,6 @@ import io.millrace.protocol.v1.Record;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.IdentityHashMap;
-import java.util.Map;
 
 /**
  * The parser that every listener uses for protobuf requests. A size limit alone is not enough: two bytes encode an
@@ -40,7 +39,7 @@ public final class RequestParser {
     static final int DEPTH_MAX = 16;
 
     private final CodedInputStream in;
-    private final Map<FieldDescriptor, int[]> counts = new IdentityHashMap<>(4);
+    private final IdentityHashMap<FieldDescriptor, int[]> counts = new IdentityHashMap<>(4);
     private int unknownFields;
 
     private RequestParser(CodedInputStream in) {

@@ -16,6 +16,7 @@ import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
@@ -102,6 +103,22 @@ class RequestParserTest {
         // Protobuf treats a known field with the wrong wire type as unknown.
         assertRejected(type, HexFormat.of().parseHex("4000".repeat(10_001)), "message", "unknown fields");
         assertRejected(type, HexFormat.of().parseHex("fb07fc07"), "message", "groups");
+    }
+
+    @Test
+    void paddedRequestDoesNotRetainItsBuffer() {
+        ProduceRequest padding = ProduceRequest.newBuilder()
+                .setRecordBatches(ByteString.copyFrom(new byte[10_000]))
+                .build();
+        ProduceRequest request = ProduceRequest.newBuilder()
+                .setRecordBatches(ByteString.copyFromUtf8("the last value of a field wins"))
+                .build();
+        byte[] encoded = padding.toByteString().concat(request.toByteString()).toByteArray();
+
+        ProduceRequest parsed = RequestParser.parse(request, ByteBuffer.wrap(encoded));
+        Arrays.fill(encoded, (byte) 0);
+
+        assertThat(parsed).isEqualTo(request);
     }
 
     @Test
