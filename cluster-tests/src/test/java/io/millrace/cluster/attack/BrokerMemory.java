@@ -36,6 +36,7 @@ final class BrokerMemory {
                 .sum());
     }
 
+    @SuppressWarnings("BanJNDI") // The address comes from a process that this test started.
     private static <B extends PlatformManagedObject> long measure(long pid, Class<B> bean, ToLongFunction<B> read) {
         try (JMXConnector connector = JMXConnectorFactory.connect(agentOf(pid))) {
             return read.applyAsLong(ManagementFactory.getPlatformMXBean(connector.getMBeanServerConnection(), bean));
