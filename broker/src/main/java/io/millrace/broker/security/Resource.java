@@ -17,7 +17,7 @@ public record Resource(Type type, String name) {
         CLUSTER
     }
 
-    /** Returns the resource that protects a topic. Internal topics hold the data of all users, so for them it is the cluster. */
+    /** Returns the resource that protects a topic. For internal topics, which all users share, it is the cluster. */
     public static Resource topic(String name) {
         return TopicName.isInternal(name) ? CLUSTER : new Resource(Type.TOPIC, name);
     }

@@ -396,7 +396,7 @@ public final class GroupApi {
                         GroupConversions.description(description, groups.coordinatorPartition(request.getGroup())));
     }
 
-    /** Describes a group. As in Kafka, the caller must also be allowed to describe the topics that the group consumes. */
+    /** Describes a group. As in Kafka, the caller must also be allowed to describe its topics. */
     public CompletionStage<GroupCoordinatorClient.Description> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkName("group", group);

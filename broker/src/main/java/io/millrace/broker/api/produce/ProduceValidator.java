@@ -210,7 +210,8 @@ public final class ProduceValidator {
                         TIMESTAMP_FIELD,
                         timestampMillis + " is more than " + settings.timestampAheadMillisMax()
                                 + " ms ahead of the cluster's time, " + now
-                                + "; check the producer's clock and that the unit is milliseconds, or raise the topic's "
+                                + "; check the producer's clock and that the unit is milliseconds,"
+                                + " or raise the topic's "
                                 + TopicSettings.TIMESTAMP_AHEAD_MAX))
                 : Optional.empty();
     }

@@ -35,7 +35,7 @@ public final class AccessControl {
         }
     }
 
-    /** Returns the denial for each of these topics that has one. The authorizer is called once for each distinct name. */
+    /** Returns the denial for each of these topics that has one. Each distinct name is checked once. */
     public Map<String, ApiError> deniedTopics(RequestContext caller, Operation operation, Stream<String> topics) {
         Map<String, ApiError> denied = new LinkedHashMap<>();
         topics.distinct().forEach(topic -> {

@@ -60,8 +60,8 @@ public final class ExceptionMapper {
     }
 
     /**
-     * Logs an unexpected exception and returns its incident id. A client may be able to cause it at will, so repetitions
-     * share one log entry and its id for some time.
+     * Logs an unexpected exception and returns its incident id. A client may be able to cause it at will, so
+     * repetitions share one log entry and its id for some time.
      */
     private synchronized String incidentOf(Throwable cause) {
         long now = System.nanoTime();

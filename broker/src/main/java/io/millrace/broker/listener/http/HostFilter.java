@@ -51,7 +51,8 @@ final class HostFilter {
                     403,
                     "HOST_NOT_ALLOWED",
                     "host '" + ClientText.escape(host.address())
-                            + "' is not a name of this broker; use its IP address, or add the name to millrace.http.allowed-hosts");
+                            + "' is not a name of this broker; use its IP address,"
+                            + " or add the name to millrace.http.allowed-hosts");
         }
         for (HttpHeader header : request.getHeaders()) {
             if (header.is("origin") && !isOwnOrigin(header.value(), request)) {

@@ -7,8 +7,8 @@ import io.millrace.broker.error.ApiError;
 import java.util.Map;
 
 /**
- * The mapping of errors for HTTP. It uses the details from {@link ErrorDescriptions}, and converts the status code to an
- * HTTP status.
+ * The mapping of errors for HTTP. It uses the details from {@link ErrorDescriptions}, and converts the status code to
+ * an HTTP status.
  */
 final class HttpErrors {
     private static final ExceptionMapper EXCEPTION_MAPPER = new ExceptionMapper(reason -> {});
