@@ -94,8 +94,7 @@ final class ResponseFrame {
     }
 
     /** Returns the open file slice that follows the heap bytes, or null. */
-    @Nullable
-    FileSlice files() {
+    @Nullable FileSlice files() {
         return files;
     }
 

@@ -44,8 +44,7 @@ public final class ClusterIdPin implements ClientInterceptor {
      * @param actual the broker's cluster id, or an empty string if it has none
      * @return the error if the broker belongs to another cluster, and otherwise null
      */
-    @Nullable
-    MillraceException pinOrVerify(String actual) {
+    @Nullable MillraceException pinOrVerify(String actual) {
         pinned.updateAndGet(id -> "".equals(id) ? actual : id);
         String expected = clusterId();
         if (actual.isEmpty() || expected.equals(actual)) {

@@ -44,8 +44,7 @@ final class ReceiverRegistry {
         }
     }
 
-    @Nullable
-    Registration find(GroupKey group) {
+    @Nullable Registration find(GroupKey group) {
         return registrations.get(group);
     }
 

@@ -109,8 +109,7 @@ public final class GrpcTransport implements ClientProtocol {
         return options;
     }
 
-    @Nullable
-    Route routeOf(String path) {
+    @Nullable Route routeOf(String path) {
         return routes.get(path);
     }
 

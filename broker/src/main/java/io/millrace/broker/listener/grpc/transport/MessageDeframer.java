@@ -41,8 +41,7 @@ final class MessageDeframer {
      * @return the message, or null if all input was consumed without completing one
      * @throws io.millrace.broker.error.ApiException if the message is too large or its flag is invalid
      */
-    @Nullable
-    RequestMessage read(ByteBuf input) {
+    @Nullable RequestMessage read(ByteBuf input) {
         while (headerBytes < RequestMessage.HEADER_BYTES) {
             if (!input.isReadable()) {
                 return null;

@@ -36,8 +36,7 @@ final class RawHttp2Client {
         final ByteArrayOutputStream data = new ByteArrayOutputStream();
         long windowReturned;
 
-        @Nullable
-        Http2Error reset;
+        @Nullable Http2Error reset;
 
         String header(String name) {
             return headers.get(name, "").toString();
@@ -175,8 +174,7 @@ final class RawHttp2Client {
         return responseOf(streamId);
     }
 
-    @Nullable
-    Http2Error goAway() {
+    @Nullable Http2Error goAway() {
         receive();
         return goAway;
     }
