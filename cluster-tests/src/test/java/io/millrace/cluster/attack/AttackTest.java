@@ -9,17 +9,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
 import com.sun.management.UnixOperatingSystemMXBean;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.cluster.attack.GrpcConnection.Call;
 import io.millrace.partition.raft.message.MessageValidator;
+import io.millrace.protocol.v1.ConsumeCommit;
+import io.millrace.protocol.v1.ConsumeRequest;
+import io.millrace.protocol.v1.ConsumeSubscription;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.FetchPartition;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.ProduceStreamRequest;
+import io.millrace.protocol.v1.SubscribeRequest;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
@@ -52,6 +60,7 @@ import org.junit.jupiter.api.io.TempDir;
 class AttackTest {
     private static final String GET_METADATA = "ClusterService/GetMetadata";
     private static final String STRANGER = "test@stranger:2551";
+    private static final String LONG_NAME = "x".repeat(249);
     private static final String OK = "0";
     private static final String INVALID_ARGUMENT = "3";
     private static final String RESOURCE_EXHAUSTED = "8";
@@ -270,6 +279,123 @@ class AttackTest {
                 assertThat(status(grpc, call)).isEqualTo(INVALID_ARGUMENT);
             }
         }
+    }
+
+    @Test
+    void unreadErrorsOfMultiPartitionFetchesAreBounded() throws IOException {
+        byte[] request = GrpcConnection.gzipMessage(FetchRequest.newBuilder()
+                .addAllPartitions(Collections.nCopies(
+                        1_000, FetchPartition.newBuilder().setTopic(LONG_NAME).build()))
+                .build()
+                .toByteArray());
+        GrpcConnection grpc = attacker.grpc(VICTIM).withoutWindow();
+
+        for (int i = 0; i < 300; i++) {
+            awaitHeaders(grpc, grpc.request("MessageService/Fetch", request));
+        }
+
+        assertHeapIsBoundedAndClientsAreServed();
+    }
+
+    @Test
+    void subscribedPartitionsAreBounded() throws IOException {
+        SubscribeRequest.Builder request = SubscribeRequest.newBuilder();
+        for (int i = 0; i < 1_000; i++) {
+            request.addPartitionsBuilder().setTopic(LONG_NAME).setPartition(i);
+        }
+        assertSubscriptionsAreBounded(request);
+    }
+
+    @Test
+    void subscriptionsDoNotRetainLargeRequests() throws IOException {
+        SubscribeRequest.Builder request = SubscribeRequest.newBuilder();
+        request.addPartitionsBuilder().setTopic(EMPTY);
+        assertSubscriptionsAreBounded(request.clone().setUnknownFields(padding(2_000_000)));
+        request.addPartitionsBuilder().setTopic("x".repeat(2_000_000));
+        assertSubscriptionsAreBounded(request);
+    }
+
+    private void assertSubscriptionsAreBounded(SubscribeRequest.Builder request) throws IOException {
+        byte[] message = GrpcConnection.gzipMessage(request.build().toByteArray());
+        GrpcConnection grpc = attacker.grpc(VICTIM).withoutWindow();
+
+        for (int i = 0; i < 100; i++) {
+            awaitHeaders(grpc, grpc.request("MessageService/Subscribe", message));
+        }
+
+        assertHeapIsBoundedAndClientsAreServed();
+    }
+
+    @Test
+    void unreadSmallResponsesOfFetchStreamsAreBounded() throws IOException {
+        FetchStreamRequest request = FetchStreamRequest.newBuilder()
+                .setRequest(FetchRequest.newBuilder().setTopic(LONG_NAME))
+                .build();
+        assertUnreadResponsesAreBounded("MessageService/FetchStream", request, request);
+    }
+
+    @Test
+    void unreadSmallResponsesOfProduceStreamsAreBounded() throws IOException {
+        ProduceStreamRequest request = ProduceStreamRequest.newBuilder()
+                .setRequest(ProduceRequest.newBuilder().setTopic(LONG_NAME))
+                .build();
+        assertUnreadResponsesAreBounded("MessageService/ProduceStream", request, request);
+    }
+
+    @Test
+    void unreadCommitResultsAreBounded() throws IOException {
+        assertUnreadResponsesAreBounded(
+                "GroupService/Consume",
+                ConsumeRequest.newBuilder()
+                        .setSubscribe(ConsumeSubscription.newBuilder().setGroup("unread").addTopics(EMPTY))
+                        .build(),
+                ConsumeRequest.newBuilder()
+                        .setCommit(ConsumeCommit.newBuilder().setTopic(LONG_NAME))
+                        .build());
+    }
+
+    /** Each stream gets 1,000 errors of about 1 KiB, so 80 streams exceed the receive memory. */
+    private void assertUnreadResponsesAreBounded(String method, Message first, Message repeated) throws IOException {
+        ByteArrayOutputStream requests = new ByteArrayOutputStream();
+        requests.writeBytes(GrpcConnection.message(first.toByteArray()));
+        Collections.nCopies(1_000, GrpcConnection.message(repeated.toByteArray())).forEach(requests::writeBytes);
+        GrpcConnection grpc = attacker.grpc(VICTIM).withoutWindow();
+        List<Call> calls = new ArrayList<>();
+
+        for (int i = 0; i < 80; i++) {
+            calls.add(grpc.start(method));
+            grpc.send(calls.get(i), requests.toByteArray());
+        }
+
+        grpc.await(() -> calls.stream().anyMatch(Call::hasEnded));
+        assertHeapIsBoundedAndClientsAreServed();
+    }
+
+    @Test
+    void idleStreamsDoNotRetainTheirLastRequest() throws IOException {
+        byte[] bomb = GrpcConnection.gzipMessage(FetchStreamRequest.newBuilder()
+                .setRequest(paddedWaitingFetch().toBuilder().clearMaxWaitMillis())
+                .build()
+                .toByteArray());
+        GrpcConnection grpc = attacker.grpc(VICTIM);
+
+        for (int i = 0; i < 100; i++) {
+            Call call = grpc.start("MessageService/FetchStream");
+            grpc.send(call, bomb);
+            grpc.await(() -> !call.messages().isEmpty());
+        }
+
+        assertHeapIsBoundedAndClientsAreServed();
+    }
+
+    private static void awaitHeaders(GrpcConnection grpc, Call call) throws IOException {
+        grpc.await(() -> call.hasEnded() || !call.header(":status").isEmpty());
+    }
+
+    private void assertHeapIsBoundedAndClientsAreServed() {
+        System.out.println("HEAP " + (cluster.liveHeapBytes() - before.liveHeapBytes()) / MIB);
+        assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + 2 * RECEIVE_BYTES_MAX);
+        cluster.assertNewClientsAreServed();
     }
 
     // Native protocol

@@ -204,6 +204,12 @@ final class GrpcConnection {
         return call;
     }
 
+    /** Sets the window of all streams to zero, so that the broker cannot send response messages. */
+    GrpcConnection withoutWindow() throws IOException {
+        writeFrame(SETTINGS, 0, 0, ByteBuffer.allocate(6).putShort(INITIAL_WINDOW_SIZE).array());
+        return this;
+    }
+
     /** Waits until the broker has read all frames sent so far. */
     void ping() throws IOException {
         pingPending = true;

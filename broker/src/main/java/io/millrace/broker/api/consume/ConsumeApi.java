@@ -4,6 +4,7 @@ import akka.NotUsed;
 import akka.stream.javadsl.Source;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.group.GroupApi;
+import io.millrace.broker.api.memory.ResponseBacklog;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.ExceptionMapper;
@@ -35,11 +36,12 @@ public final class ConsumeApi {
      * Serves one stream. The responses fail with an {@code ApiException}, or with the failure of the requests.
      *
      * @param memory the account for the records, which the listener closes when it holds no more responses
+     * @param backlog accounts for the commit results that the client has not read
      */
     public Source<ConsumeResponse, NotUsed> consume(
-            Source<ConsumeRequest, NotUsed> requests, RequestContext caller, ResponseMemoryPool.Account memory) {
+            Source<ConsumeRequest, NotUsed> requests, RequestContext caller, ResponseMemoryPool.Account memory, ResponseBacklog backlog) {
         topics.metadata(); // throws if this broker is not ready
-        return requests.via(new ConsumeStage(groups, fetch, errors, caller, memory, streams));
+        return requests.via(new ConsumeStage(groups, fetch, errors, caller, memory, backlog, streams));
     }
 
     /** Returns the number of streams, including those that have ended and are still leaving their group. */

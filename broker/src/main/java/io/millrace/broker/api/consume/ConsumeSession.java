@@ -103,6 +103,10 @@ final class ConsumeSession implements StreamMembership.Listener {
         return results.size() < RESULTS_MAX;
     }
 
+    int unsentResults() {
+        return results.size();
+    }
+
     void onCommit(ConsumeCommit commit) {
         OwnedPartition partition = find(commit);
         if (partition == null) {

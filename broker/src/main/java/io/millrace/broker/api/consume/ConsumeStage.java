@@ -14,6 +14,7 @@ import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.fetch.ReadContext;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.memory.ResponseBacklog;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
@@ -60,6 +61,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
     private final ExceptionMapper errors;
     private final RequestContext caller;
     private final ResponseMemoryPool.Account memory;
+    private final ResponseBacklog backlog;
     private final OpenStreams streams;
 
     ConsumeStage(
@@ -68,12 +70,14 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
             ExceptionMapper errors,
             RequestContext caller,
             ResponseMemoryPool.Account memory,
+ ResponseBacklog backlog,
             OpenStreams streams) {
         this.groups = groups;
         this.fetchApi = fetchApi;
         this.errors = errors;
         this.caller = caller.withTimeoutMillis(ConsumeBackend.TIMEOUT_MILLIS); // not the deadline of the whole stream
         this.memory = memory;
+ this.backlog = backlog;
         this.streams = streams;
     }
 
@@ -213,6 +217,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
                 push(out, response);
                 current.advance(); // fetches the next records while these are sent
             }
+            backlog.setCount(current.unsentResults());
             if (current.isClosed() && (isClosed(out) || isAvailable(out))) {
                 completeStage();
             } else if (current.acceptsRequests() && !isClosed(in) && !hasBeenPulled(in)) {

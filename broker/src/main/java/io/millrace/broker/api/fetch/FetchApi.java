@@ -24,6 +24,7 @@ import io.millrace.broker.security.Operation;
 import io.millrace.broker.security.Resource;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.FetchPartition;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -46,6 +47,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +56,12 @@ import org.jspecify.annotations.Nullable;
 public final class FetchApi {
     /** How long a multi-partition fetch waits for slow partitions before it continues without them. */
     private static final long SLOW_PARTITION_TIMEOUT_MILLIS = 100;
+
+    /** The approximate heap size of one partition in a response, without its records or error. */
+    private static final int PARTITION_OVERHEAD_BYTES = 128;
+
+    /** The heap per subscribed partition. Each one needs about 4 KiB, so all of them use an eighth of the heap. */
+    private static final int HEAP_BYTES_PER_SUBSCRIPTION = 32 << 10;
 
     private final AccessControl access;
     private final TopicLookup topics;
@@ -64,6 +72,9 @@ public final class FetchApi {
     private final int bytesMax;
     private final ResponseMemoryPool responseMemory;
     private final HighWatermarkCache highWatermarks;
+    private final int subscriptionsMax =
+            (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SUBSCRIPTION);
+    private final Semaphore subscriptions = new Semaphore(subscriptionsMax);
     /** The executor for work that must not block the router's thread, which serves many requests. */
     private final Executor executor;
 
@@ -297,7 +308,7 @@ public final class FetchApi {
             int maxBytes,
             ResponseMemoryPool.Reservation reservation) {
         FetchResponse.Builder response = FetchResponse.newBuilder();
-        long heapBytes = 0;
+        long heapBytes = (long) outcomes.size() * PARTITION_OVERHEAD_BYTES;
         long remaining = maxBytes;
         for (MultiPartitionFetch.Outcome outcome : outcomes) {
             MultiPartitionFetch.FetchSpec spec = outcome.spec();
@@ -305,7 +316,9 @@ public final class FetchApi {
             ApiError error = outcome.error();
             PartitionTarget target = spec.target();
             if (error != null || fetched == null || target == null) {
-                response.addPartitions(failed(spec, error));
+                FetchedPartition failure = failed(spec, error);
+ heapBytes += failure.getSerializedSize();
+ response.addPartitions(failure);
                 continue;
             }
             int size = fetched.batches().sizeBytes();
@@ -325,7 +338,10 @@ public final class FetchApi {
         return FetchResult.failed(spec.topic(), spec.partition(), spec.offset(), reported);
     }
 
-    /** Streams the records of partitions. Each read is authorized. The context is closed when the stream ends. */
+    /**
+     * Streams the records of partitions. Each read is authorized. The caller must run the source once. The context is
+     * closed when the stream ends.
+     */
     public Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, ReadContext context) {
         topics.metadata(); // throws if this broker is not ready
         ReadLimits.checkPartitions(request.getPartitionsCount());
@@ -333,6 +349,9 @@ public final class FetchApi {
         ReadMode mode = mode(request.getReadFrom(), false);
         Set<List<Object>> names = new HashSet<>();
         for (SubscribePartition spec : request.getPartitionsList()) {
+            if (spec.getTopic().length() > TopicName.LENGTH_MAX) { // the stream would retain the name
+                throw ReadLimits.invalid("topic", "must have at most " + TopicName.LENGTH_MAX + " characters");
+            }
             if (!names.add(List.of(spec.getTopic(), spec.getPartition()))) {
                 throw ReadLimits.invalid(
                         "partitions", spec.getTopic() + "-" + spec.getPartition() + " is listed more than once");
@@ -355,9 +374,18 @@ public final class FetchApi {
                                 context)
                         .source())
                 .toList();
+        int count = partitions.size();
+        if (!subscriptions.tryAcquire(count)) {
+            throw new ApiError.Overloaded(
+                            "this broker's heap allows " + subscriptionsMax + " subscribed partitions", 0)
+                    .asException();
+        }
         return merged(partitions)
                 .via(new OutboundResponse.SendStage<>())
-                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close));
+                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> {
+subscriptions.release(count);
+context.close();
+}));
     }
 
     private static <T> Source<T, NotUsed> merged(List<Source<T, NotUsed>> sources) {

@@ -23,7 +23,7 @@ import java.util.OptionalInt;
 
 /** The data fetched from one partition, in the format that the client requested: decoded records or opaque batches. */
 final class FetchResult {
-    /** The approximate heap overhead of a decoded record, in bytes. */
+    /** The approximate heap overhead of a decoded record or header, in bytes. */
     private static final int RECORD_OVERHEAD = 128;
 
     private final List<Record> records;
@@ -73,7 +73,11 @@ final class FetchResult {
 
     /** Returns the approximate heap size. */
     long heapBytes() {
-        return sizeBytes() + (long) records.size() * RECORD_OVERHEAD;
+        long objects = records.size();
+        for (Record record : records) {
+            objects += record.getHeadersCount();
+        }
+        return sizeBytes() + objects * RECORD_OVERHEAD;
     }
 
     /**

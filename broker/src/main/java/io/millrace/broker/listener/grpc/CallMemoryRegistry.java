@@ -3,20 +3,24 @@ package io.millrace.broker.listener.grpc;
 import akka.grpc.javadsl.Metadata;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
+import io.millrace.broker.api.memory.ResponseBacklog;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.partition.net.ReceiveMemoryPool;
 import java.util.Map;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The {@link ResponseMemoryPool} accounts of the open calls that read or write records. Thread-safe. */
+/** The memory accounts of the open calls that read or write records. Thread-safe. */
 final class CallMemoryRegistry {
     /** The header that identifies the call. Akka gRPC passes only a request's headers to a service. */
     private static final String HEADER = "millrace-call";
 
+    private record Entry(ResponseMemoryPool.Account account, ResponseBacklog backlog) {}
+
     private final ResponseMemoryPool memory;
-    private final Map<String, ResponseMemoryPool.Account> accounts = new ConcurrentHashMap<>();
+    private final Map<String, Entry> accounts = new ConcurrentHashMap<>();
     private final AtomicLong lastCallId = new AtomicLong();
 
     CallMemoryRegistry(ResponseMemoryPool memory) {
@@ -24,10 +28,10 @@ final class CallMemoryRegistry {
     }
 
     /** Opens an account that is closed when the call ends. Returns the request with the header that refers to it. */
-    HttpRequest open(HttpRequest request, String connection, CompletionStage<Void> callEnded) {
+    HttpRequest open(HttpRequest request, String connection, ReceiveMemoryPool.Account receiveMemory, CompletionStage<Void> callEnded) {
         String call = Long.toString(lastCallId.incrementAndGet());
         ResponseMemoryPool.Account account = memory.open(connection);
-        accounts.put(call, account);
+        accounts.put(call, new Entry(account, new ResponseBacklog(receiveMemory)));
         var unused = callEnded.thenRun(() -> {
             accounts.remove(call);
             account.close();
@@ -41,6 +45,15 @@ final class CallMemoryRegistry {
      * @throws CancellationException if the call has already ended
      */
     ResponseMemoryPool.Account accountOf(Metadata metadata) {
+        return entryOf(metadata).account();
+    }
+
+    /** Returns the backlog of a call, and throws like {@link #accountOf}. */
+    ResponseBacklog backlogOf(Metadata metadata) {
+        return entryOf(metadata).backlog();
+    }
+
+    private Entry entryOf(Metadata metadata) {
         return metadata.getText(HEADER)
                 .map(accounts::get)
                 .orElseThrow(() -> new CancellationException("The call has ended"));

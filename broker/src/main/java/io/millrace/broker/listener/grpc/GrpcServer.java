@@ -132,11 +132,11 @@ public final class GrpcServer implements ClientProtocol {
 
     private GrpcMethod methodOf(MethodDescriptor method, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
         boolean carriesRecords = RECORD_METHODS.contains(method.getName());
-        return GrpcMethod.of(method, carriesRecords, (request, connection, callEnded) -> {
+        return GrpcMethod.of(method, carriesRecords, (request, connection, memory, callEnded) -> {
             ConnectionId connectionId = new ConnectionId(connection.remoteAddress());
             HttpRequest identified = CallContexts.attach(request, connectionId);
             return handler.apply(
-                    carriesRecords ? accounts.open(identified, connectionId.key(), callEnded) : identified);
+                    carriesRecords ? accounts.open(identified, connectionId.key(), memory, callEnded) : identified);
         });
     }
 

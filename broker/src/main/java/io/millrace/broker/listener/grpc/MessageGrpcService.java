@@ -9,6 +9,7 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.fetch.ReadContext;
 import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.memory.ResponseBacklog;
 import io.millrace.broker.api.produce.ProduceApi;
 import io.millrace.broker.api.produce.WriteContext;
 import io.millrace.broker.error.ApiError;
@@ -72,8 +73,9 @@ final class MessageGrpcService implements MessageServicePowerApi {
     public Source<ProduceStreamResponse, NotUsed> produceStream(
             Source<ProduceStreamRequest, NotUsed> requests, Metadata metadata) {
         WriteContext context = writes(metadata);
+        ResponseBacklog backlog = accounts.backlogOf(metadata);
         return requests.via(stopping.flow())
-                .mapAsyncUnordered(inFlightRequestsMax, request -> produceApi.produceOne(request, context))
+                .mapAsyncUnordered(inFlightRequestsMax, request -> produceApi.produceOne(request, context).thenApply(backlog::track))
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close));
     }
@@ -93,7 +95,8 @@ final class MessageGrpcService implements MessageServicePowerApi {
     public Source<FetchStreamResponse, NotUsed> fetchStream(
             Source<FetchStreamRequest, NotUsed> requests, Metadata metadata) {
         ReadContext context = reads(metadata);
-        return requests.mapAsyncUnordered(inFlightRequestsMax, request -> fetchApi.fetchOne(request, context))
+        ResponseBacklog backlog = accounts.backlogOf(metadata);
+        return requests.mapAsyncUnordered(inFlightRequestsMax, request -> fetchApi.fetchOne(request, context).thenApply(backlog::track))
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close))
                 .via(stoppingReads.flow());

@@ -195,7 +195,7 @@ final class GrpcCall {
         }
         try {
             var unused = method.handler()
-                    .handle(request.withEntity(entity.get()), client, ended)
+                    .handle(request.withEntity(entity.get()), client, account, ended)
                     .thenAccept(result -> response.send(result, method.reservesResponseMemory()))
                     .exceptionally(this::failFromAnyThread);
         } catch (Exception e) {

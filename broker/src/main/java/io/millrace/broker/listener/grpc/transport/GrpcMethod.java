@@ -4,6 +4,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.partition.net.ReceiveMemoryPool;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -26,10 +27,11 @@ public record GrpcMethod(String path, boolean streamsRequests, boolean reservesR
         /**
          * Handles a call. It must not block.
          *
+         * @param memory the call's receive memory; the transport closes it, and ends the call if it is evicted
          * @param callEnded completes on an event loop when the response has been written to the socket, the call was
          *     cancelled or the connection was closed
          */
         CompletionStage<HttpResponse> handle(
-                HttpRequest request, ClientConnection connection, CompletionStage<Void> callEnded) throws Exception;
+                HttpRequest request, ClientConnection connection, ReceiveMemoryPool.Account memory, CompletionStage<Void> callEnded) throws Exception;
     }
 }

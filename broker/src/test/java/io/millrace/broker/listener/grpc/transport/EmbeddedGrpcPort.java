@@ -71,9 +71,9 @@ final class EmbeddedGrpcPort {
     private int lastPort;
 
     EmbeddedGrpcPort(Materializer materializer) {
-        GrpcMethod.Handler echo = (request, connection, ended) ->
+        GrpcMethod.Handler echo = (request, connection, memory, ended) ->
                 CompletableFuture.completedFuture(responseOf(((HttpEntity.Strict) request.entity()).getData()));
-        GrpcMethod.Handler manual = (request, connection, ended) -> record(request.entity(), ended);
+        GrpcMethod.Handler manual = (request, connection, memory, ended) -> record(request.entity(), ended);
         transport = new GrpcTransport(
                 List.of(
                         new GrpcMethod(ECHO, false, false, echo),
