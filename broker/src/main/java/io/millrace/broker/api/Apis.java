@@ -104,8 +104,7 @@ public record Apis(
                         backend.wallClockMillis()),
                 backend.topics(),
                 backend.gateway(),
-                // The gateway enforces the limit across all connections.
-                new RequestMemoryPool(() -> live.get().clientListener().connectionBytesMax(), () -> Long.MAX_VALUE),
+                new RequestMemoryPool(() -> live.get().clientListener().connectionBytesMax()),
                 backend.responseMemory(),
                 leaders,
                 backend.producerIds(),

@@ -52,13 +52,13 @@ public final class WriteContext {
      */
     CompletionStage<PartitionReply> send(
             PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis) {
-        RequestMemoryPool.Lease lease = pending.open(responseMemory.connection());
-        lease.reserve(produce.sizeBytes());
+        int bytes = produce.sizeBytes();
+        pending.reserve(responseMemory.connection(), bytes);
         PartitionCall call = gateway.send(target, produce, deadlineMillis);
         inFlight.add(call);
         return call.response().whenComplete((reply, thrown) -> {
             inFlight.remove(call);
-            lease.onInputEnd();
+            pending.release(responseMemory.connection(), bytes);
         });
     }
 

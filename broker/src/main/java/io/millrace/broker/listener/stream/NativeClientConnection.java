@@ -41,8 +41,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     private final int inFlightMax;
     private final long queuedBytesMax;
     private final BoundedFrameDecoder decoder;
-    private final RequestQueue requests;
-    private final ResponseWriter responses;
+    private final NativeRequestQueue requests;
+    private final NativeResponseWriter responses;
 
     /** Null until the handshake has succeeded. */
     private volatile @Nullable NativeSession<?> session;
@@ -60,7 +60,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
             Channel channel,
             ClientConnection connection,
             NativeService service,
-            RequestQueue.Shared queues,
+            NativeRequestQueue.Shared queues,
             int inFlightMax) {
         this.channel = channel;
         this.connection = connection;
@@ -70,8 +70,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
         this.requests =
-                new RequestQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
-        this.responses = new ResponseWriter(channel, connection, this::onResponsesWritten);
+                new NativeRequestQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
+        this.responses = new NativeResponseWriter(channel, connection, this::onResponsesWritten);
     }
 
     /** Returns the decoder that must precede this handler in the pipeline. */

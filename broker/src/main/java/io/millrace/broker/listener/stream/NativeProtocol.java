@@ -18,7 +18,7 @@ import java.util.concurrent.Executor;
 /** The native protocol on the client port. {@code native.proto} specifies it. Thread-safe. */
 public final class NativeProtocol implements ClientProtocol {
     private final NativeService service;
-    private final RequestQueue.Shared queues;
+    private final NativeRequestQueue.Shared queues;
     private final int inFlightMax;
     private final Set<NativeClientConnection> connections = ConcurrentHashMap.newKeySet();
     private final CompletableFuture<Void> allClosed = new CompletableFuture<>();
@@ -28,12 +28,12 @@ public final class NativeProtocol implements ClientProtocol {
     public NativeProtocol(Apis apis, BrokerSettings settings, Executor executor) {
         this(
                 new NativeApiHandler(apis, settings.requestBytesMax()),
-                new RequestQueue.Shared(
+                new NativeRequestQueue.Shared(
                         executor, settings.clientListener().limits().receiveBytesMax()),
                 settings.clientListener().inFlightRequestsMax());
     }
 
-    NativeProtocol(NativeService service, RequestQueue.Shared queues, int inFlightMax) {
+    NativeProtocol(NativeService service, NativeRequestQueue.Shared queues, int inFlightMax) {
         this.service = service;
         this.queues = queues;
         this.inFlightMax = inFlightMax;

@@ -15,38 +15,22 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
 class RequestMemoryPoolTest {
-    private final RequestMemoryPool memory = new RequestMemoryPool(() -> 100, () -> 150);
+    private final RequestMemoryPool memory = new RequestMemoryPool(() -> 100);
 
     @Test
-    void perConnectionAndTotalLimitsAreEnforced() {
-        RequestMemoryPool.Lease first = memory.open("a");
-        first.reserve(60);
-        first.onMessageComplete();
-        RequestMemoryPool.Lease second = memory.open("a");
-        assertOverloaded(() -> second.reserve(41), 100);
-        second.reserve(40);
-        RequestMemoryPool.Lease other = memory.open("b");
-        assertOverloaded(() -> other.reserve(51), 150);
-        other.reserve(50);
-        assertThat(memory.bytes()).isEqualTo(150);
+    void eachConnectionHasItsOwnLimit() {
+        memory.reserve("a", 60);
+        assertOverloaded(() -> memory.reserve("a", 41), 100);
+        memory.reserve("a", 40);
+        memory.reserve("b", 100);
 
-        first.onResponse();
-        memory.open("a").reserve(60);
-        assertThat(memory.bytes()).isEqualTo(150);
+        memory.release("a", 60);
+        assertOverloaded(() -> memory.reserve("a", 61), 100);
+        memory.reserve("a", 60);
     }
 
     @Test
-    void rejectedMessageIsNotAccounted() {
-        RequestMemoryPool.Lease lease = memory.open("a");
-        assertOverloaded(() -> lease.reserve(101), 100);
-        lease.onInputEnd();
-        lease.onResponse();
-        assertThat(memory.bytes()).isZero();
-        memory.open("a").reserve(100);
-    }
-
-    @Test
-    void concurrentUseNeverExceedsLimitOrLeaks() throws Exception {
+    void concurrentUseDoesNotLeak() throws Exception {
         ExecutorService clients = Executors.newFixedThreadPool(8);
         List<CompletableFuture<Void>> done = new ArrayList<>();
         for (int client = 0; client < 8; client++) {
@@ -55,26 +39,21 @@ class RequestMemoryPoolTest {
             done.add(CompletableFuture.runAsync(
                     () -> {
                         for (int i = 0; i < 20_000; i++) {
-                            RequestMemoryPool.Lease lease = memory.open(connection);
-                            try {
-                                lease.reserve(1 + random.nextInt(60));
-                                if (random.nextBoolean()) {
-                                    lease.onMessageComplete();
-                                }
-                            } catch (ApiException e) {
-                                assertThat(e.error()).isInstanceOf(ApiError.Overloaded.class);
-                            }
-                            assertThat(memory.bytes()).isBetween(0L, 150L);
-                            lease.onInputEnd();
-                            lease.onResponse();
+int bytes = 1 + random.nextInt(60);
+try {
+memory.reserve(connection, bytes);
+memory.release(connection, bytes);
+} catch (ApiException e) {
+assertThat(e.error()).isInstanceOf(ApiError.Overloaded.class);
+}
                         }
                     },
                     clients));
         }
         CompletableFuture.allOf(done.toArray(CompletableFuture<?>[]::new)).get();
         clients.shutdown();
-        assertThat(memory.bytes()).isZero();
-        memory.open("client-0").reserve(100);
+        memory.reserve("client-0", 100);
+        assertOverloaded(() -> memory.reserve("client-0", 1), 100);
     }
 
     private static void assertOverloaded(ThrowingCallable call, long limit) {

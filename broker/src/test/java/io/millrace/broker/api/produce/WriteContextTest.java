@@ -24,7 +24,7 @@ class WriteContextTest {
     private final TestInbox<RequestRouter.Command> router = TestInbox.create();
     private final PartitionGateway gateway =
             new PartitionGateway(List.of(router.getRef()), () -> 0, () -> 1_000, () -> 100, RequestListener.NONE);
-    private final RequestMemoryPool pending = new RequestMemoryPool(() -> 100, () -> Long.MAX_VALUE);
+    private final RequestMemoryPool pending = new RequestMemoryPool(() -> 100);
     private final ResponseMemoryPool responseMemory = new ResponseMemoryPool(() -> 1_000);
 
     private WriteContext callOf(String connection) {

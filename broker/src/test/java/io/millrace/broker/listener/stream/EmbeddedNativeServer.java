@@ -39,7 +39,7 @@ final class EmbeddedNativeServer implements NativeService {
     final ClientConnectionRegistry registry = new ClientConnectionRegistry(
             new PortLimits(1_000, 1_000, IDLE_TIMEOUT, RECEIVE_TIMEOUT, MEMORY_BYTES), Long.MAX_VALUE);
     private final Queue<Runnable> dispatcher = new ArrayDeque<>();
-    final RequestQueue.Shared queues = new RequestQueue.Shared(dispatcher::add, MEMORY_BYTES);
+    final NativeRequestQueue.Shared queues = new NativeRequestQueue.Shared(dispatcher::add, MEMORY_BYTES);
     final NativeProtocol protocol = new NativeProtocol(this, queues, IN_FLIGHT_MAX);
 
     /** The correlation ids of the requests that reached the API, in order. */

@@ -144,7 +144,7 @@ class NativeClientConnectionTest {
     @Test
     void requestsThatWaitForTheDispatcherAreBounded() throws IOException {
         int bytes = REQUEST_BYTES_MAX - 50;
-        for (int i = 0; i < MEMORY_BYTES / RequestQueue.BYTES_FULL; i++) {
+        for (int i = 0; i < MEMORY_BYTES / NativeRequestQueue.BYTES_FULL; i++) {
             Client client = open("ProduceStream");
             client.send(produce(1, bytes), produce(2, bytes));
             assertThat(client.config().isAutoRead()).isFalse();
@@ -193,7 +193,7 @@ class NativeClientConnectionTest {
         }
         server.respond(client);
         assertThat(server.unreleasedResponses).isEqualTo(IN_FLIGHT_MAX);
-        assertThat(receiveBytes()).isBetween(60_000L, 2L * ResponseWriter.CHUNK_BYTES_MAX);
+        assertThat(receiveBytes()).isBetween(60_000L, 2L * NativeResponseWriter.CHUNK_BYTES_MAX);
 
         client.socketFull = false;
         client.flushOutbound();

@@ -12,7 +12,7 @@ import java.util.function.Consumer;
  * The complete requests of one connection that wait for a dispatcher thread. They are handled one at a time, in order.
  * One thread adds requests; the other methods are thread-safe.
  */
-final class RequestQueue {
+final class NativeRequestQueue {
     /** The size at which the connection stops reading until the dispatcher has caught up. */
     static final int BYTES_FULL = 4 << 20;
 
@@ -44,7 +44,7 @@ final class RequestQueue {
      * @param handler handles one request, and must not throw
      * @param onSpaceAvailable called when the queue is no longer full
      */
-    RequestQueue(Shared shared, Consumer<ByteBuffer> handler, Runnable onSpaceAvailable) {
+    NativeRequestQueue(Shared shared, Consumer<ByteBuffer> handler, Runnable onSpaceAvailable) {
         this.shared = shared;
         this.handler = handler;
         this.onSpaceAvailable = onSpaceAvailable;

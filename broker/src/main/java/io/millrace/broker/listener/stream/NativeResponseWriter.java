@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link #send} is thread-safe. Everything else runs on the connection's event loop.
  */
-final class ResponseWriter {
+final class NativeResponseWriter {
     static final int CHUNK_BYTES_MAX = 128 * 1024;
 
     /** Limits how long one connection can occupy its event loop. */
@@ -58,7 +58,7 @@ final class ResponseWriter {
     private long chargedBytes;
 
     /** Creates a writer that passes the number of completely written responses to {@code onWritten}. */
-    ResponseWriter(Channel channel, ClientConnection connection, IntConsumer onWritten) {
+    NativeResponseWriter(Channel channel, ClientConnection connection, IntConsumer onWritten) {
         this.channel = channel;
         this.connection = connection;
         this.onWritten = onWritten;
