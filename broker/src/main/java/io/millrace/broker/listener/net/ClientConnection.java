@@ -25,7 +25,10 @@ public final class ClientConnection {
 
     private @Nullable Future<?> timer;
     private boolean handshakeCompleted;
-    private boolean used;
+
+    /** Whether the registry lists this connection as unused or idle, so that a new one may replace it. */
+    private boolean replaceable = true;
+
     private boolean closing;
     private int requestsInFlight;
     private long idleSinceNanos;
@@ -66,15 +69,15 @@ public final class ClientConnection {
         if (!handshakeCompleted) {
             handshakeCompleted = true;
             idleSinceNanos = nowNanos();
-            schedule(limits.idleTimeout().toNanos());
+            scheduleIdleCheck(limits.idleTimeout().toNanos());
         }
     }
 
     /** Records the start of a request or stream. The connection is not idle until {@link #requestFinished}. */
     public void requestStarted() {
         requestsInFlight++;
-        if (!used) {
-            used = true;
+        if (replaceable) {
+            replaceable = false;
             handshakeCompleted();
             registry.markUsed(this);
         }
@@ -123,12 +126,20 @@ public final class ClientConnection {
         long idleNanos = requestsInFlight > 0 ? 0 : nowNanos() - idleSinceNanos;
         long remainingNanos = limits.idleTimeout().toNanos() - idleNanos;
         if (remainingNanos > 0) {
-            schedule(remainingNanos);
+            if (!replaceable && idleNanos >= limits.receiveTimeout().toNanos()) {
+                replaceable = true;
+                registry.markIdle(this);
+            }
+            scheduleIdleCheck(remainingNanos);
         } else {
             close(
                     CloseCause.IDLE_TIMEOUT,
                     "no request for " + limits.idleTimeout().toSeconds() + " s (millrace.client.idle-timeout)");
         }
+    }
+
+    private void scheduleIdleCheck(long remainingNanos) {
+        schedule(Math.min(remainingNanos, limits.receiveTimeout().toNanos()));
     }
 
     private void schedule(long delayNanos) {

@@ -6,6 +6,7 @@ import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.channel.Channel;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -24,8 +25,9 @@ import org.slf4j.event.Level;
 /**
  * The open connections of the client port, with their limits and statistics.
  *
- * <p>At a limit, the oldest connection that has never sent a request is closed in favor of the new one. Silent
- * connections therefore cannot lock clients out. The new connection is rejected only if there is no such connection.
+ * <p>At a limit, a new connection replaces the oldest one that has never sent a request, or else one that has been idle
+ * for the receive timeout. At the port's limit, it may also replace a connection of the address that has the most.
+ * Silent connections and a few busy addresses therefore cannot lock clients out.
  *
  * <p>Thread-safe.
  */
@@ -38,6 +40,9 @@ public final class ClientConnectionRegistry {
         /** The connections that have never sent a request, oldest first. */
         final Set<ClientConnection> unused = new LinkedHashSet<>();
 
+        /** The connections that have been idle for the receive timeout, roughly the longest idle first. */
+        final Set<ClientConnection> idle = new LinkedHashSet<>();
+
         void add(ClientConnection connection) {
             all.add(connection);
             unused.add(connection);
@@ -45,7 +50,12 @@ public final class ClientConnectionRegistry {
 
         void remove(ClientConnection connection) {
             all.remove(connection);
+            markUsed(connection);
+        }
+
+        void markUsed(ClientConnection connection) {
             unused.remove(connection);
+            idle.remove(connection);
         }
     }
 
@@ -114,10 +124,18 @@ public final class ClientConnectionRegistry {
     }
 
     synchronized void markUsed(ClientConnection connection) {
-        port.unused.remove(connection);
+        port.markUsed(connection);
         Group sameAddress = byAddress.get(connection.remoteAddress().getAddress());
         if (sameAddress != null) {
-            sameAddress.unused.remove(connection);
+            sameAddress.markUsed(connection);
+        }
+    }
+
+    synchronized void markIdle(ClientConnection connection) {
+        Group sameAddress = byAddress.get(connection.remoteAddress().getAddress());
+        if (sameAddress != null && sameAddress.all.contains(connection)) { // it may have been replaced
+            port.idle.add(connection);
+            sameAddress.idle.add(connection);
         }
     }
 
@@ -140,7 +158,7 @@ public final class ClientConnectionRegistry {
                 add(connection);
                 return true;
             }
-            Set<ClientConnection> candidates = addressFull ? sameAddress.unused : port.unused;
+            Set<ClientConnection> candidates = replaceable(sameAddress, addressFull);
             admitted = !candidates.isEmpty();
             victim = admitted ? candidates.iterator().next() : connection;
             if (admitted) {
@@ -150,13 +168,28 @@ public final class ClientConnectionRegistry {
         }
         String limit = addressFull ? describeAddressLimit(address) : describePortLimit();
         if (admitted) {
-            victim.close(CloseCause.DISPLACED, "it has sent no request, and " + limit);
+            victim.close(CloseCause.DISPLACED, "a new connection replaces it, because " + limit);
         } else {
             victim.close(
                     addressFull ? CloseCause.ADDRESS_LIMIT : CloseCause.CONNECTION_LIMIT,
                     limit + ". Close unneeded connections or raise the limit");
         }
         return admitted;
+    }
+
+    /** Returns the connections that a new one may replace, the best candidate first. */
+    private Set<ClientConnection> replaceable(Group sameAddress, boolean addressFull) {
+        Group full = addressFull ? sameAddress : port;
+        Set<ClientConnection> inactive = full.unused.isEmpty() ? full.idle : full.unused;
+        if (addressFull || !inactive.isEmpty()) {
+            return inactive;
+        }
+        // The factor keeps addresses with similar numbers from replacing each other's connections in turn.
+        return byAddress.values().stream()
+                .map(group -> group.all)
+                .max(Comparator.comparingInt(Set::size))
+                .filter(largest -> largest.size() > 2 * sameAddress.all.size() + 1)
+                .orElse(Set.of());
     }
 
     private void add(ClientConnection connection) {

@@ -8,7 +8,7 @@ public enum CloseCause {
     CONNECTION_LIMIT,
     /** The client's address had its maximum number of connections. */
     ADDRESS_LIMIT,
-    /** The connection had never sent a request, and a new connection took its place at a limit. */
+    /** A new connection replaced this one at a limit. */
     DISPLACED,
     HANDSHAKE_TIMEOUT,
     IDLE_TIMEOUT,

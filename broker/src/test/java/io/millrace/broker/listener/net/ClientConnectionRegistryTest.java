@@ -116,6 +116,31 @@ class ClientConnectionRegistryTest {
     }
 
     @Test
+    void idleConnectionIsReplacedUnlessItHasBecomeBusyAgain() {
+        EmbeddedChannel busyAgain = connectAndRequest(FIRST);
+        EmbeddedChannel idle = connectAndRequest(FIRST);
+        installed.forEach(ClientConnection::requestFinished);
+        assertThat(connect(FIRST).isOpen()).isFalse();
+
+        assertThat(List.of(busyAgain, idle)).allMatch(channel -> isOpenAfter(channel, 30));
+        installed.get(0).requestStarted();
+
+        assertThat(connect(FIRST).isOpen()).isTrue();
+        assertThat(idle.isOpen()).isFalse();
+        assertThat(busyAgain.isOpen()).isTrue();
+    }
+
+    @Test
+    void busyAddressCannotKeepTheWholePort() {
+        registry = new ClientConnectionRegistry(LIMITS, 2);
+        List<EmbeddedChannel> greedy = List.of(connectAndRequest(FIRST), connectAndRequest(FIRST));
+
+        assertThat(connectAndRequest(SECOND).isOpen()).isTrue();
+        assertThat(greedy).filteredOn(EmbeddedChannel::isOpen).hasSize(1);
+        assertThat(connect(FIRST).isOpen()).isFalse();
+    }
+
+    @Test
     void fileDescriptorsCapTheLimitAndClosedConnectionsFreeIt() {
         registry = new ClientConnectionRegistry(LIMITS, 1);
         EmbeddedChannel first = connectAndRequest(FIRST);
