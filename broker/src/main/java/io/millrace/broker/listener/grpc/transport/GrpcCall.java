@@ -39,6 +39,9 @@ final class GrpcCall {
     /** Fewer bytes are not worth a task on the event loop. They are returned with the next DATA frame. */
     private static final int WINDOW_UPDATE_BYTES_MIN = 16 << 10;
 
+    /** A call retains its headers, and a tiny one takes several times its encoded size on the heap. */
+    static final int HEADERS_MAX = 64;
+
     /** The state of a call whose request is still arriving. */
     private record Receiving(GrpcMethod method, HttpRequest request, MessageDeframer deframer) {}
 
@@ -83,6 +86,9 @@ final class GrpcCall {
             rejectAsUnimplemented("there is no method " + ClientText.escape(path));
         } else if (!gzip && !encoding.equalsIgnoreCase("identity")) {
             rejectAsUnimplemented("grpc-encoding " + ClientText.escape(encoding) + " is not supported; use gzip");
+        } else if (headers.size() > HEADERS_MAX) {
+            fail(new ApiError.InvalidRequest(
+                    "metadata", "has " + headers.size() + " headers; the limit is " + HEADERS_MAX));
         } else if (!transport.admitCall(connection)) {
             fail(new ApiError.Overloaded("too many gRPC calls are open on this broker", options.callsMax()));
         } else {
@@ -175,10 +181,14 @@ final class GrpcCall {
     }
 
     private void onEvicted() {
-        response.abort(new ApiError.Overloaded(
+        response.abort(evictionError());
+    }
+
+    private ApiException evictionError() {
+        return new ApiError.Overloaded(
                         "too many bytes are being received on this broker (millrace.client.receive-memory)",
                         client.receiveMemory().bytesMax())
-                .asException());
+                .asException();
     }
 
     private void fail(ApiError error) {
@@ -230,6 +240,10 @@ final class GrpcCall {
     private Optional<ByteString> takeMessage() {
         return requests.take().map(message -> {
             account.release(message.memoryBytes());
+            if (!account.charge(0)) {
+                // The client is about to get OVERLOADED, which means that its request had no effect.
+                throw evictionError();
+            }
             return message.toPlainFrame(options.messageBytesMax());
         });
     }

@@ -24,12 +24,14 @@ import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.Invocation;
 import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Flags;
 import io.netty.handler.codec.http2.Http2FrameTypes;
 import io.netty.handler.codec.http2.Http2Headers;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -128,6 +130,31 @@ class GrpcTransportTest {
         client.advance(RECEIVE_TIMEOUT);
         assertThat(errorOf(calls.get(9))).isEqualTo("RequestTimedOut");
         assertThat(port.receiveBytes()).isZero();
+    }
+
+    @Test
+    void evictedRequestIsNotHandledEvenIfItsThreadRunsBeforeTheEvictionIsReported() {
+        ReceiveMemoryPool pool = port.connections.receiveMemory();
+        pool.open(InetAddress.getLoopbackAddress(), port::runInflations).charge(1); // is notified first
+        int call = client.call(headersFor(UNARY).set("grpc-encoding", "gzip"), gzipMessage(new byte[1]));
+
+        try (ReceiveMemoryPool.Account large = pool.open(InetAddress.getLoopbackAddress(), () -> {})) {
+            large.charge(RECEIVE_BYTES_MAX);
+        }
+
+        assertThat(errorOf(call)).isEqualTo("Overloaded");
+        assertThat(port.invocations).isEmpty();
+    }
+
+    @Test
+    void numberOfHeadersIsLimited() {
+        Http2Headers headers = headersFor(UNARY);
+        while (headers.size() < GrpcCall.HEADERS_MAX) {
+            headers.add("a", "b");
+        }
+
+        assertThat(errorOf(client.call(headers, SMALL))).isEmpty();
+        assertThat(errorOf(client.call(headers.add("a", "b"), SMALL))).isEqualTo("InvalidRequest");
     }
 
     @Test
