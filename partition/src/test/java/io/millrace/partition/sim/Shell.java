@@ -1,5 +1,6 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.core.Contradiction;
 import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.LogCorruptedException;
@@ -9,6 +10,7 @@ import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.MessageValidator;
 import io.millrace.partition.raft.message.Output;
 import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Entry;
@@ -318,13 +320,22 @@ final class Shell implements SimulatedLogWriter.Listener {
         }
         Input effective = input;
         if (input instanceof Input.Received received) {
+            // A real member would close the connection for a message that fails this check.
+            MessageValidator.validate(received.message(), MessageValidator.termMax(0));
             effective = new Input.Received(world.behavior.incoming(this, received.message()));
         } else if (input instanceof Input.Durable durable) {
             Input.Durable reported = world.behavior.reported(this, durable);
             onDurable(reported);
             effective = reported;
         }
-        perform(effective, core.step(member.clock.nowMillis(), effective));
+        Optional<Contradiction> contradiction = effective instanceof Input.Received received
+                ? core.findContradiction(received.message())
+                : Optional.empty();
+        Output output = core.step(member.clock.nowMillis(), effective);
+        if (contradiction.isPresent()) {
+            throw new AssertionError("A real member would drop " + effective + ", which the core accepts: " + contradiction.get());
+        }
+        perform(effective, output);
     }
 
     private void onDurable(Input.Durable durable) {
