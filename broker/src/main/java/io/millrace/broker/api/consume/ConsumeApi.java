@@ -19,11 +19,14 @@ public final class ConsumeApi {
     /** How long a shutdown waits for the members to leave. After that, their sessions expire. */
     private static final long STOP_TIMEOUT_MILLIS = 2_000;
 
+    /** The heap per stream, which is several times what an idle one needs. */
+    private static final int HEAP_BYTES_PER_STREAM = 128 << 10;
+
     private final TopicLookup topics;
     private final GroupApi groups;
     private final FetchApi fetch;
     private final ExceptionMapper errors;
-    private final OpenStreams streams = new OpenStreams();
+    private final OpenStreams streams = new OpenStreams(Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM);
 
     public ConsumeApi(TopicLookup topics, GroupApi groups, FetchApi fetch, ExceptionMapper errors) {
         this.topics = topics;
@@ -41,6 +44,7 @@ public final class ConsumeApi {
     public Source<ConsumeResponse, NotUsed> consume(
             Source<ConsumeRequest, NotUsed> requests, RequestContext caller, ResponseMemoryPool.Account memory, ResponseBacklog backlog) {
         topics.metadata(); // throws if this broker is not ready
+        streams.checkCapacity();
         return requests.via(new ConsumeStage(groups, fetch, errors, caller, memory, backlog, streams));
     }
 

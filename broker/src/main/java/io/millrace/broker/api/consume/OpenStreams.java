@@ -1,5 +1,6 @@
 package io.millrace.broker.api.consume;
 
+import io.millrace.broker.error.ApiError;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -9,7 +10,25 @@ final class OpenStreams {
     private record Entry(CompletableFuture<Void> ended, Runnable stop) {}
 
     private final Set<Entry> entries = ConcurrentHashMap.newKeySet();
+    private final long streamsMax;
     private volatile boolean stopping;
+
+    OpenStreams(long streamsMax) {
+        this.streamsMax = streamsMax;
+    }
+
+    /**
+     * Checks that another stream may start. A stream outlives its call while it leaves its group, so the listener's
+     * limit on calls is not enough. Streams that start concurrently can exceed the limit slightly.
+     *
+     * @throws io.millrace.broker.error.ApiException OVERLOADED at the limit
+     */
+    void checkCapacity() {
+        if (entries.size() >= streamsMax) {
+            throw new ApiError.Overloaded("this broker's heap allows " + streamsMax + " Consume streams", 0)
+                    .asException();
+        }
+    }
 
     /**
      * Adds a stream until {@code ended} completes.
