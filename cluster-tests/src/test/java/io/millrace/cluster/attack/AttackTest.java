@@ -347,7 +347,9 @@ class AttackTest {
         assertUnreadResponsesAreBounded(
                 "GroupService/Consume",
                 ConsumeRequest.newBuilder()
-                        .setSubscribe(ConsumeSubscription.newBuilder().setGroup("unread").addTopics(EMPTY))
+                        .setSubscribe(ConsumeSubscription.newBuilder()
+                                .setGroup("unread")
+                                .addTopics(EMPTY))
                         .build(),
                 ConsumeRequest.newBuilder()
                         .setCommit(ConsumeCommit.newBuilder().setTopic(LONG_NAME))
@@ -358,7 +360,8 @@ class AttackTest {
     private void assertUnreadResponsesAreBounded(String method, Message first, Message repeated) throws IOException {
         ByteArrayOutputStream requests = new ByteArrayOutputStream();
         requests.writeBytes(GrpcConnection.message(first.toByteArray()));
-        Collections.nCopies(1_000, GrpcConnection.message(repeated.toByteArray())).forEach(requests::writeBytes);
+        Collections.nCopies(1_000, GrpcConnection.message(repeated.toByteArray()))
+                .forEach(requests::writeBytes);
         GrpcConnection grpc = attacker.grpc(VICTIM).withoutWindow();
         List<Call> calls = new ArrayList<>();
 

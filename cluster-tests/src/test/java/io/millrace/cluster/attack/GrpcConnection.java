@@ -206,7 +206,11 @@ final class GrpcConnection {
 
     /** Sets the window of all streams to zero, so that the broker cannot send response messages. */
     GrpcConnection withoutWindow() throws IOException {
-        writeFrame(SETTINGS, 0, 0, ByteBuffer.allocate(6).putShort(INITIAL_WINDOW_SIZE).array());
+        writeFrame(
+                SETTINGS,
+                0,
+                0,
+                ByteBuffer.allocate(6).putShort(INITIAL_WINDOW_SIZE).array());
         return this;
     }
 

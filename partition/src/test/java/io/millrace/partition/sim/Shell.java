@@ -333,7 +333,8 @@ final class Shell implements SimulatedLogWriter.Listener {
                 : Optional.empty();
         Output output = core.step(member.clock.nowMillis(), effective);
         if (contradiction.isPresent()) {
-            throw new AssertionError("A real member would drop " + effective + ", which the core accepts: " + contradiction.get());
+            throw new AssertionError(
+                    "A real member would drop " + effective + ", which the core accepts: " + contradiction.get());
         }
         perform(effective, output);
     }

@@ -42,7 +42,10 @@ public final class ConsumeApi {
      * @param backlog accounts for the commit results that the client has not read
      */
     public Source<ConsumeResponse, NotUsed> consume(
-            Source<ConsumeRequest, NotUsed> requests, RequestContext caller, ResponseMemoryPool.Account memory, ResponseBacklog backlog) {
+            Source<ConsumeRequest, NotUsed> requests,
+            RequestContext caller,
+            ResponseMemoryPool.Account memory,
+            ResponseBacklog backlog) {
         topics.metadata(); // throws if this broker is not ready
         streams.checkCapacity();
         return requests.via(new ConsumeStage(groups, fetch, errors, caller, memory, backlog, streams));

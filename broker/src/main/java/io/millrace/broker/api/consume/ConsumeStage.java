@@ -70,14 +70,14 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
             ExceptionMapper errors,
             RequestContext caller,
             ResponseMemoryPool.Account memory,
- ResponseBacklog backlog,
+            ResponseBacklog backlog,
             OpenStreams streams) {
         this.groups = groups;
         this.fetchApi = fetchApi;
         this.errors = errors;
         this.caller = caller.withTimeoutMillis(ConsumeBackend.TIMEOUT_MILLIS); // not the deadline of the whole stream
         this.memory = memory;
- this.backlog = backlog;
+        this.backlog = backlog;
         this.streams = streams;
     }
 

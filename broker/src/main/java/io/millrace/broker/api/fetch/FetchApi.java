@@ -317,8 +317,8 @@ public final class FetchApi {
             PartitionTarget target = spec.target();
             if (error != null || fetched == null || target == null) {
                 FetchedPartition failure = failed(spec, error);
- heapBytes += failure.getSerializedSize();
- response.addPartitions(failure);
+                heapBytes += failure.getSerializedSize();
+                response.addPartitions(failure);
                 continue;
             }
             int size = fetched.batches().sizeBytes();
@@ -376,16 +376,15 @@ public final class FetchApi {
                 .toList();
         int count = partitions.size();
         if (!subscriptions.tryAcquire(count)) {
-            throw new ApiError.Overloaded(
-                            "this broker's heap allows " + subscriptionsMax + " subscribed partitions", 0)
+            throw new ApiError.Overloaded("this broker's heap allows " + subscriptionsMax + " subscribed partitions", 0)
                     .asException();
         }
         return merged(partitions)
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> {
-subscriptions.release(count);
-context.close();
-}));
+                    subscriptions.release(count);
+                    context.close();
+                }));
     }
 
     private static <T> Source<T, NotUsed> merged(List<Source<T, NotUsed>> sources) {

@@ -37,12 +37,12 @@ public final class ResponseBacklog {
 
     /** Sets the number of waiting responses, for a stream that has its own queue. */
     public synchronized void setCount(int responses) {
-        long blocks = responses / RESPONSES_PER_BLOCK - count / RESPONSES_PER_BLOCK;
+        int blocks = responses / RESPONSES_PER_BLOCK - count / RESPONSES_PER_BLOCK;
         count = responses;
         if (blocks > 0) {
-            account.charge(blocks * RESPONSES_PER_BLOCK * RESPONSE_BYTES);
+            account.charge(blocks * RESPONSE_BYTES * RESPONSES_PER_BLOCK);
         } else if (blocks < 0) {
-            account.release(-blocks * RESPONSES_PER_BLOCK * RESPONSE_BYTES);
+            account.release(-blocks * RESPONSE_BYTES * RESPONSES_PER_BLOCK);
         }
     }
 

@@ -28,7 +28,11 @@ final class CallMemoryRegistry {
     }
 
     /** Opens an account that is closed when the call ends. Returns the request with the header that refers to it. */
-    HttpRequest open(HttpRequest request, String connection, ReceiveMemoryPool.Account receiveMemory, CompletionStage<Void> callEnded) {
+    HttpRequest open(
+            HttpRequest request,
+            String connection,
+            ReceiveMemoryPool.Account receiveMemory,
+            CompletionStage<Void> callEnded) {
         String call = Long.toString(lastCallId.incrementAndGet());
         ResponseMemoryPool.Account account = memory.open(connection);
         accounts.put(call, new Entry(account, new ResponseBacklog(receiveMemory)));

@@ -40,7 +40,8 @@ final class GroupGrpcService implements GroupServicePowerApi {
 
     @Override
     public Source<ConsumeResponse, NotUsed> consume(Source<ConsumeRequest, NotUsed> requests, Metadata metadata) {
-        return consumeApi.consume(requests, CallContexts.of(metadata), accounts.accountOf(metadata), accounts.backlogOf(metadata));
+        return consumeApi.consume(
+                requests, CallContexts.of(metadata), accounts.accountOf(metadata), accounts.backlogOf(metadata));
     }
 
     @Override

@@ -75,7 +75,9 @@ final class MessageGrpcService implements MessageServicePowerApi {
         WriteContext context = writes(metadata);
         ResponseBacklog backlog = accounts.backlogOf(metadata);
         return requests.via(stopping.flow())
-                .mapAsyncUnordered(inFlightRequestsMax, request -> produceApi.produceOne(request, context).thenApply(backlog::track))
+                .mapAsyncUnordered(
+                        inFlightRequestsMax,
+                        request -> produceApi.produceOne(request, context).thenApply(backlog::track))
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close));
     }
@@ -96,7 +98,8 @@ final class MessageGrpcService implements MessageServicePowerApi {
             Source<FetchStreamRequest, NotUsed> requests, Metadata metadata) {
         ReadContext context = reads(metadata);
         ResponseBacklog backlog = accounts.backlogOf(metadata);
-        return requests.mapAsyncUnordered(inFlightRequestsMax, request -> fetchApi.fetchOne(request, context).thenApply(backlog::track))
+        return requests.mapAsyncUnordered(inFlightRequestsMax, request -> fetchApi.fetchOne(request, context)
+                        .thenApply(backlog::track))
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close))
                 .via(stoppingReads.flow());

@@ -69,8 +69,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.queuedBytesMax = queues.bytesMax();
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
-        this.requests =
-                new NativeRequestQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
+        this.requests = new NativeRequestQueue(
+                queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
         this.responses = new NativeResponseWriter(channel, connection, this::onResponsesWritten);
     }
 

@@ -39,13 +39,13 @@ class RequestMemoryPoolTest {
             done.add(CompletableFuture.runAsync(
                     () -> {
                         for (int i = 0; i < 20_000; i++) {
-int bytes = 1 + random.nextInt(60);
-try {
-memory.reserve(connection, bytes);
-memory.release(connection, bytes);
-} catch (ApiException e) {
-assertThat(e.error()).isInstanceOf(ApiError.Overloaded.class);
-}
+                            int bytes = 1 + random.nextInt(60);
+                            try {
+                                memory.reserve(connection, bytes);
+                                memory.release(connection, bytes);
+                            } catch (ApiException e) {
+                                assertThat(e.error()).isInstanceOf(ApiError.Overloaded.class);
+                            }
                         }
                     },
                     clients));

@@ -32,6 +32,10 @@ public record GrpcMethod(String path, boolean streamsRequests, boolean reservesR
          *     cancelled or the connection was closed
          */
         CompletionStage<HttpResponse> handle(
-                HttpRequest request, ClientConnection connection, ReceiveMemoryPool.Account memory, CompletionStage<Void> callEnded) throws Exception;
+                HttpRequest request,
+                ClientConnection connection,
+                ReceiveMemoryPool.Account memory,
+                CompletionStage<Void> callEnded)
+                throws Exception;
     }
 }
