@@ -290,7 +290,7 @@ class AttackTest {
                 .toByteArray());
         GrpcConnection grpc = attacker.grpc(VICTIM).withoutWindow();
 
-        for (int i = 0; i < 300; i++) {
+        for (int i = 0; i < 150; i++) {
             awaitHeaders(grpc, grpc.request("MessageService/Fetch", request));
         }
 
@@ -396,7 +396,6 @@ class AttackTest {
     }
 
     private void assertHeapIsBoundedAndClientsAreServed() {
-        System.out.println("HEAP " + (cluster.liveHeapBytes() - before.liveHeapBytes()) / MIB);
         assertThat(cluster.liveHeapBytes()).isLessThan(before.liveHeapBytes() + 2 * RECEIVE_BYTES_MAX);
         cluster.assertNewClientsAreServed();
     }

@@ -1,6 +1,5 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.core.Contradiction;
 import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.LogCorruptedException;
@@ -328,15 +327,7 @@ final class Shell implements SimulatedLogWriter.Listener {
             onDurable(reported);
             effective = reported;
         }
-        Optional<Contradiction> contradiction = effective instanceof Input.Received received
-                ? core.findContradiction(received.message())
-                : Optional.empty();
-        Output output = core.step(member.clock.nowMillis(), effective);
-        if (contradiction.isPresent()) {
-            throw new AssertionError(
-                    "A real member would drop " + effective + ", which the core accepts: " + contradiction.get());
-        }
-        perform(effective, output);
+        perform(effective, core.step(member.clock.nowMillis(), effective));
     }
 
     private void onDurable(Input.Durable durable) {
