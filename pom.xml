@@ -80,7 +80,7 @@
     <test.processes>1</test.processes>
     <!-- Most tests are too short to gain from C2. With C1 alone, the default code cache of 48 MiB is too small. -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
-    <!-- The fast tier. The profile "full" overrides these. -->
+    <!-- The fast tier. The profiles "full" and "soak" override these. -->
     <test.excludedTags>slow</test.excludedTags>
     <sim.seeds>50</sim.seeds>
     <sim.cluster.seeds>10</sim.cluster.seeds>
@@ -685,8 +685,19 @@
 
   <profiles>
     <profile>
-      <!-- All tests: adds the mutation suites, the remaining process tests and more simulation seeds. CI runs this. -->
+      <!-- Adds the tests tagged "slow" and more simulation seeds. CI runs this. -->
       <id>full</id>
+      <properties>
+        <test.excludedTags>soak</test.excludedTags>
+        <sim.seeds>300</sim.seeds>
+        <sim.cluster.seeds>100</sim.cluster.seeds>
+        <sim.groups.seeds>200</sim.groups.seeds>
+        <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
+      </properties>
+    </profile>
+    <profile>
+      <!-- All tests: also the longest ones, tagged "soak", which do not fit into the time limit of CI. -->
+      <id>soak</id>
       <properties>
         <test.excludedTags/>
         <sim.seeds>1000</sim.seeds>

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * metadata quorum, and finally all brokers but one. Records are produced throughout, except in the last phase.
  */
 @Tag("slow")
+@Tag("soak")
 @Order(Integer.MAX_VALUE) // long tests start early; see junit-platform.properties
 class LostBrokersTest {
     private static final int PARTITIONS = 6;

@@ -279,6 +279,7 @@ class MutatedCoreTest {
                         .doesNotThrowAnyException()));
     }
 
+    @Tag("soak")
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
