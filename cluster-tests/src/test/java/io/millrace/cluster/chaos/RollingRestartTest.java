@@ -30,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * or a configuration change.
  */
 @Tag("slow")
+@Tag("soak")
 @Order(Integer.MAX_VALUE - 1) // long tests start early; see junit-platform.properties
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
