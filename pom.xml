@@ -196,6 +196,24 @@
         <artifactId>akka-parsing_${scala.binary.version}</artifactId>
         <version>${akka.http.version}</version>
       </dependency>
+      <!-- Issues certificates, and reads the private key formats that the JDK cannot. -->
+      <dependency>
+        <groupId>org.bouncycastle</groupId>
+        <artifactId>bcpkix-jdk18on</artifactId>
+        <version>1.87</version>
+      </dependency>
+      <!-- Verifies OAuth 2 bearer tokens. -->
+      <dependency>
+        <groupId>com.nimbusds</groupId>
+        <artifactId>nimbus-jose-jwt</artifactId>
+        <version>10.10</version>
+      </dependency>
+      <!-- The token buckets of quotas. -->
+      <dependency>
+        <groupId>com.bucket4j</groupId>
+        <artifactId>bucket4j_jdk17-core</artifactId>
+        <version>8.21.0</version>
+      </dependency>
       <!-- Matches the regular expressions of clients in linear time. -->
       <dependency>
         <groupId>com.google.re2j</groupId>

@@ -18,7 +18,7 @@ import io.grpc.protobuf.ProtoUtils;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import io.millrace.broker.listener.http.RegisteredEndpoints;
-import io.millrace.broker.security.Principal;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CommitOffsetsRequest;

@@ -1,5 +1,8 @@
 package io.millrace.broker.security;
 
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
 import java.net.InetSocketAddress;
 
 /**

@@ -2,8 +2,8 @@ package io.millrace.broker.api.request;
 
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.security.Authorizer;
-import io.millrace.broker.security.Operation;
-import io.millrace.broker.security.Resource;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.stream.Stream;

@@ -1,6 +1,6 @@
 package io.millrace.broker.api.request;
 
-import io.millrace.broker.security.Principal;
+import io.millrace.protocol.security.Principal;
 import java.util.OptionalLong;
 
 /**

@@ -1,4 +1,4 @@
-package io.millrace.broker.security;
+package io.millrace.protocol.security;
 
 /**
  * The identity on whose behalf a request runs, in Kafka's model.

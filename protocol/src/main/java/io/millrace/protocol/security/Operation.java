@@ -1,7 +1,9 @@
-package io.millrace.broker.security;
+package io.millrace.protocol.security;
 
 /** What a caller wants to do with a resource. The names and their meanings are those of Kafka's ACL operations. */
 public enum Operation {
+    /** Matches all operations in an ACL rule. No request requires it. */
+    ALL,
     READ,
     WRITE,
     CREATE,

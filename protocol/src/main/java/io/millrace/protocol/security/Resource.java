@@ -1,4 +1,4 @@
-package io.millrace.broker.security;
+package io.millrace.protocol.security;
 
 import io.millrace.protocol.TopicName;
 
@@ -14,7 +14,8 @@ public record Resource(Type type, String name) {
     public enum Type {
         TOPIC,
         GROUP,
-        CLUSTER
+        CLUSTER,
+        TRANSACTIONAL_ID
     }
 
     /** Returns the resource that protects a topic. For internal topics, which all users share, it is the cluster. */
