@@ -1,5 +1,6 @@
 package io.millrace.broker.api.request;
 
+import io.millrace.broker.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.util.OptionalLong;
 
@@ -9,14 +10,23 @@ import java.util.OptionalLong;
  * @param timeoutMillis the caller's deadline in milliseconds from the start of the operation, or empty if it has none;
  *     {@link RequestTimeouts} applies the broker's default and limit
  */
-public record RequestContext(Principal principal, ConnectionId connection, OptionalLong timeoutMillis) {
+public record RequestContext(Session session, ConnectionId connection, OptionalLong timeoutMillis) {
 
     /** Returns the context of an unauthenticated caller without a deadline. */
     public static RequestContext anonymous(ConnectionId connection) {
-        return new RequestContext(Principal.ANONYMOUS, connection, OptionalLong.empty());
+        return of(Session.ANONYMOUS, connection);
+    }
+
+    /** Returns the context of a caller without a deadline. */
+    public static RequestContext of(Session session, ConnectionId connection) {
+        return new RequestContext(session, connection, OptionalLong.empty());
+    }
+
+    public Principal principal() {
+        return session.principal();
     }
 
     public RequestContext withTimeoutMillis(long millis) {
-        return new RequestContext(principal, connection, OptionalLong.of(millis));
+        return new RequestContext(session, connection, OptionalLong.of(millis));
     }
 }

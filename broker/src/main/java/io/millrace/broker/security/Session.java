@@ -1,0 +1,34 @@
+package io.millrace.broker.security;
+
+import io.millrace.protocol.security.Principal;
+
+/** The result of authentication: an identity that stays valid until its credentials expire or change. Thread-safe. */
+public interface Session {
+    /** The session of every caller of a broker without security. It never expires. */
+    Session ANONYMOUS = new Session() {
+        @Override
+        public Principal principal() {
+            return Principal.ANONYMOUS;
+        }
+
+        @Override
+        public String mechanism() {
+            return "none";
+        }
+
+        @Override
+        public void checkValid() {}
+    };
+
+    Principal principal();
+
+    /** Returns how the caller authenticated: {@code password}, {@code certificate}, {@code token} or {@code none}. */
+    String mechanism();
+
+    /**
+     * Checks that the credentials are still valid. This is cheap enough for every request.
+     *
+     * @throws io.millrace.broker.error.ApiException SESSION_EXPIRED if they are not
+     */
+    void checkValid();
+}
