@@ -12,8 +12,10 @@ import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.MemoryLimit;
 import io.millrace.broker.observability.health.Readiness;
+import io.millrace.broker.observability.logging.AuditOutput;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
 import io.millrace.broker.security.Authorizer;
+import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.broker.storage.NativeLibraries;
 import io.millrace.broker.storage.StartupException;
@@ -109,6 +111,7 @@ public final class Broker implements AutoCloseable {
         MemoryLimit.ofProcess().warningAtStart().ifPresent(LOG::warn);
         DataDirectory directory = DataDirectory.open(settings);
         BrokerListeners listeners = null;
+        AuditOutput auditOutput = null;
         try {
             PortCheck.check(settings);
             NativeLibraries.load(directory.nativeLibraries());
@@ -117,10 +120,20 @@ public final class Broker implements AutoCloseable {
             listeners =
                     BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
+            auditOutput = AuditOutput.open(Optional.empty());
+            AuditLog audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
             BootstrapService bootstrap = new BootstrapService(settings, directory);
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(new BrokerResources(
-                            settings, directory, listeners, bootstrap, readiness, management, metrics, authorizer)),
+                            settings,
+                            directory,
+                            listeners,
+                            bootstrap,
+                            readiness,
+                            management,
+                            metrics,
+                            audit,
+                            authorizer)),
                     settings.cluster().name(),
                     ActorSystemSetup.create(
                             BootstrapSetup.create(ReplicationNetwork.withRole(settings)),
@@ -130,10 +143,14 @@ public final class Broker implements AutoCloseable {
                             new JournalFsyncListener(metrics::recordJournalFsync)));
             long systemNanos = System.nanoTime();
             var unused = readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
-            return new Broker(system, readiness, termination(system, directory, listeners, metrics));
+            return new Broker(
+                    system, readiness, termination(system, directory, listeners, metrics, audit, auditOutput));
         } catch (RuntimeException e) {
             if (listeners != null) {
                 listeners.close();
+            }
+            if (auditOutput != null) {
+                auditOutput.close();
             }
             directory.close();
             throw e;
@@ -174,11 +191,18 @@ public final class Broker implements AutoCloseable {
     }
 
     private static CompletableFuture<Termination> termination(
-            ActorSystem<?> system, DataDirectory directory, BrokerListeners listeners, BrokerMetrics metrics) {
+            ActorSystem<?> system,
+            DataDirectory directory,
+            BrokerListeners listeners,
+            BrokerMetrics metrics,
+            AuditLog audit,
+            AuditOutput auditOutput) {
         return system.getWhenTerminated().toCompletableFuture().handle((done, thrown) -> {
             listeners.close();
             directory.close();
             metrics.close();
+            audit.flush();
+            auditOutput.close();
             return terminationOf(system);
         });
     }

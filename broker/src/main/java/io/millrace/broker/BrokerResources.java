@@ -6,6 +6,7 @@ import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
 import io.millrace.broker.security.Authorizer;
+import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.broker.storage.DataDirectory;
 
 /** The objects that {@link Broker} creates before the actor system starts. It also closes those that need closing. */
@@ -17,6 +18,7 @@ record BrokerResources(
         Readiness readiness,
         ManagementBackend management,
         BrokerMetrics metrics,
+        AuditLog audit,
         Authorizer authorizer) {
 
     /** Returns the cluster id. It is empty only before the broker has joined, when it exchanges nothing with peers. */

@@ -7,6 +7,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
@@ -74,7 +75,7 @@ final class RequestServices {
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
         Apis.Backend backend = new Apis.Backend(
-                resources.authorizer(),
+                new AccessControl(resources.authorizer(), resources.audit()),
                 shared.metadata()::current,
                 resources.metrics()::scrape,
                 resources.dataDirectory()::clusterId,

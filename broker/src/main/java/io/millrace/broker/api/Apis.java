@@ -26,7 +26,6 @@ import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
-import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Optional;
@@ -64,7 +63,7 @@ public record Apis(
      * @param errors receives the reason of each error that is returned to a client
      */
     public record Backend(
-            Authorizer authorizer,
+            AccessControl access,
             Supplier<ClusterMetadata> metadata,
             Supplier<String> metrics,
             Supplier<Optional<String>> clusterId,
@@ -91,7 +90,7 @@ public record Apis(
     public static Apis create(LiveSettings live, Backend backend, Executor executor) {
         BrokerSettings settings = live.get();
         ExceptionMapper errors = new ExceptionMapper(backend.errors());
-        AccessControl access = new AccessControl(backend.authorizer());
+        AccessControl access = backend.access();
         RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
         LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId());
         ProduceApi produce = new ProduceApi(

@@ -406,7 +406,7 @@ public final class GroupApi {
                     Stream<String> consumed = description.group().topicNames().values().stream();
                     if (!access.deniedTopics(context, Operation.DESCRIBE, consumed)
                             .isEmpty()) {
-                        throw AccessControl.denial(Operation.DESCRIBE, Resource.topic(""))
+                        throw access.deny(context, Operation.DESCRIBE, Resource.topic(""))
                                 .asException();
                     }
                     return description;

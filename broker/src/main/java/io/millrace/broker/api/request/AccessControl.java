@@ -1,27 +1,44 @@
 package io.millrace.broker.api.request;
 
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Authorizer;
+import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ErrorReason;
+import java.net.InetSocketAddress;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The operations' access to the {@link Authorizer}. An operation checks access before it looks anything up, so that a
- * denial does not reveal whether a resource exists. Thread-safe.
+ * The operations' access to the {@link Authorizer} and the {@link AuditLog}. An operation checks access before it
+ * validates or looks up anything, so that a denial does not reveal whether a resource exists. Every check also throws
+ * SESSION_EXPIRED if the caller's session has ended. Thread-safe.
  */
 public final class AccessControl {
     private final Authorizer authorizer;
+    private final AuditLog audit;
 
-    public AccessControl(Authorizer authorizer) {
+    public AccessControl(Authorizer authorizer, AuditLog audit) {
         this.authorizer = authorizer;
+        this.audit = audit;
     }
 
-    /** Returns whether the caller may perform the operation. Listings use this to omit entries. */
+    /** Returns the authorizer, for operations that report on the rights of a principal. */
+    public Authorizer authorizer() {
+        return authorizer;
+    }
+
+    /** Returns whether the caller may perform the operation. Listings use this to omit entries. It is not audited. */
     public boolean allows(RequestContext caller, Operation operation, Resource resource) {
-        return authorizer.allows(caller.principal(), caller.connection().remoteAddress(), operation, resource);
+        caller.session().checkValid();
+        return authorizer.allows(caller.principal(), address(caller), operation, resource);
     }
 
     /**
@@ -31,7 +48,7 @@ public final class AccessControl {
      */
     public void require(RequestContext caller, Operation operation, Resource resource) {
         if (!allows(caller, operation, resource)) {
-            throw denial(operation, resource).asException();
+            throw deny(caller, operation, resource).asException();
         }
     }
 
@@ -41,7 +58,7 @@ public final class AccessControl {
         topics.distinct().forEach(topic -> {
             Resource resource = Resource.topic(topic);
             if (!allows(caller, operation, resource)) {
-                denied.put(topic, denial(operation, resource));
+                denied.put(topic, deny(caller, operation, resource));
             }
         });
         return denied;
@@ -56,8 +73,81 @@ public final class AccessControl {
         topics.distinct().forEach(topic -> require(caller, operation, Resource.topic(topic)));
     }
 
-    /** Returns the error for a denied operation. */
-    public static ApiError denial(Operation operation, Resource resource) {
+    /** Audits a denial and returns the error for the caller. */
+    public ApiError deny(RequestContext caller, Operation operation, Resource resource) {
+        audit.denied(caller.principal(), address(caller), operation, resource);
         return new ApiError.NotAuthorized(operation.name(), resource.type().name(), resource.name());
+    }
+
+    /**
+     * Authorizes an administrative change, performs it, and audits its outcome before the returned stage completes.
+     *
+     * @param action the name in the audit log, such as {@code create-topic}
+     * @param details the arguments for the audit log, which must not contain secrets; see {@link AuditLog#change}
+     * @param change validates and performs the change; it may throw
+     * @throws ApiException NOT_AUTHORIZED if the caller may not perform the operation
+     */
+    public <T> CompletionStage<T> change(
+            RequestContext caller,
+            Operation operation,
+            Resource resource,
+            String action,
+            Map<String, ?> details,
+            Supplier<? extends CompletionStage<T>> change) {
+        require(caller, operation, resource);
+        return audited(caller, resource, action, details, change);
+    }
+
+    /** Like {@link #change}, for a change that the caller has already been authorized to make. */
+    public <T> CompletionStage<T> audited(
+            RequestContext caller,
+            Resource resource,
+            String action,
+            Map<String, ?> details,
+            Supplier<? extends CompletionStage<T>> change) {
+        CompletionStage<T> started;
+        try {
+            started = change.get();
+        } catch (RuntimeException e) {
+            record(caller, resource, action, details, e);
+            throw e;
+        }
+        // A listener may cancel the returned stage. That must not cancel the stage that writes the audit line.
+        return started.whenComplete((result, thrown) -> record(caller, resource, action, details, thrown))
+                .thenApply(result -> result);
+    }
+
+    private void record(
+            RequestContext caller,
+            Resource resource,
+            String action,
+            Map<String, ?> details,
+            @Nullable Throwable thrown) {
+        Optional<ErrorReason> reason = Optional.ofNullable(thrown).map(AccessControl::reasonOf);
+        audit.change(
+                caller.principal(),
+                address(caller),
+                action,
+                resource,
+                details,
+                reason.map(AccessControl::outcomeOf).orElse(AuditLog.Outcome.SUCCESS),
+                reason.map(ErrorReason::name));
+    }
+
+    private static ErrorReason reasonOf(Throwable thrown) {
+        return ApiException.unwrap(thrown) instanceof ApiException expected
+                ? ErrorDescriptions.describe(expected.error()).reason()
+                : ErrorReason.INTERNAL_ERROR;
+    }
+
+    private static AuditLog.Outcome outcomeOf(ErrorReason reason) {
+        return switch (reason) {
+            case OUTCOME_UNKNOWN, REQUEST_TIMED_OUT, INTERNAL_ERROR -> AuditLog.Outcome.UNKNOWN;
+            default -> AuditLog.Outcome.FAILURE;
+        };
+    }
+
+    private static InetSocketAddress address(RequestContext caller) {
+        return caller.connection().remoteAddress();
     }
 }

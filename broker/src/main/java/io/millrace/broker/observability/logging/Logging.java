@@ -4,6 +4,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
 import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.Appender;
 import ch.qos.logback.core.ConsoleAppender;
 import ch.qos.logback.core.encoder.Encoder;
@@ -11,6 +12,8 @@ import ch.qos.logback.core.rolling.RollingFileAppender;
 import ch.qos.logback.core.rolling.SizeAndTimeBasedRollingPolicy;
 import ch.qos.logback.core.util.FileSize;
 import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.storage.StartupException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Iterator;
 import org.slf4j.LoggerFactory;
@@ -49,6 +52,26 @@ public final class Logging {
         settings.logFile()
                 .ifPresent(file -> addFileAppender(
                         file, context, json ? new JsonLinesEncoder(settings.brokerId()) : new PatternLayoutEncoder()));
+    }
+
+    /** Opens a rolling file for audit lines. It has its own context, so that no change of a log level affects it. */
+    static AuditOutput openAuditFile(Path file) {
+        LoggerContext context = new LoggerContext();
+        context.setMDCAdapter(new LogbackMDCAdapter());
+        context.start();
+        PatternLayoutEncoder lines = new PatternLayoutEncoder();
+        lines.setPattern("%msg%n");
+        lines.setCharset(StandardCharsets.UTF_8);
+        Appender<ILoggingEvent> appender =
+                rolling(file, FILE_BYTES_MAX, ALL_FILES_BYTES_MAX, context, started(lines, context));
+        if (!appender.isStarted()) {
+            context.stop();
+            throw new StartupException("Cannot write the audit log to " + file
+                    + ". Check the directory and its permissions, or change millrace.security.audit-file");
+        }
+        Logger logger = context.getLogger(AuditOutput.LOGGER_NAME);
+        logger.addAppender(appender);
+        return new AuditOutput(logger, context::stop);
     }
 
     private static void addFileAppender(Path file, LoggerContext context, Encoder<ILoggingEvent> encoder) {

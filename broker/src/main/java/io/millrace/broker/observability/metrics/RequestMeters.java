@@ -21,6 +21,7 @@ public final class RequestMeters implements RequestListener {
     private final Timer produce;
     private final Timer fetch;
     private final LongAdder coordinated = new LongAdder();
+    private final LongAdder denials = new LongAdder();
     private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
 
     RequestMeters(MeterRegistry registry, TopicMeters topics) {
@@ -38,6 +39,9 @@ public final class RequestMeters implements RequestListener {
                 LATENCIES_MILLIS);
         FunctionCounter.builder("millrace.group.requests", coordinated, LongAdder::sum)
                 .description("Consumer group requests completed through this broker.")
+                .register(registry);
+        FunctionCounter.builder("millrace.authorization.denials", denials, LongAdder::sum)
+                .description("Requests and parts of requests that were denied. Excludes entries omitted from listings.")
                 .register(registry);
     }
 
@@ -69,6 +73,10 @@ public final class RequestMeters implements RequestListener {
     /** Counts an error that was returned to a client, either for a request or for a part of it. */
     public void recordError(String reason) {
         errors.computeIfAbsent(reason, this::registerErrorCounter).increment();
+    }
+
+    public void recordDenial() {
+        denials.increment();
     }
 
     private LongAdder registerErrorCounter(String reason) {

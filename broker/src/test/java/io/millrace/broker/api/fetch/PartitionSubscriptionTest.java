@@ -24,6 +24,7 @@ import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestListener;
 import io.millrace.broker.routing.RequestRouter;
 import io.millrace.broker.security.Authorizer;
+import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.model.Payload;
@@ -85,7 +86,7 @@ class PartitionSubscriptionTest {
             PartitionSubscriptionTest::nowMillis));
     private final ResponseMemoryPool memory = new ResponseMemoryPool(() -> 64 << 20);
     private final FetchApi fetchApi = new FetchApi(
-            new AccessControl(Authorizer.ALLOW_ALL),
+            new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
             topics(),
             new PartitionGateway(
                     List.of(router),
