@@ -32,6 +32,7 @@ class PurityTest {
                     "io.millrace.controller.metadata..",
                     "io.millrace.protocol",
                     "io.millrace.protocol.record", // compression types
+                    "io.millrace.protocol.security",
                     // Without subpackages, which excludes java.util.concurrent.
                     "java.lang",
                     "java.util",

@@ -203,6 +203,34 @@ public sealed interface ApiError {
      */
     record NotAuthorized(String operation, String resourceType, String resource) implements ApiError {}
 
+    /**
+     * The credentials are missing or invalid.
+     *
+     * @param problem must not contain a secret or reveal whether a user exists
+     */
+    record NotAuthenticated(String problem) implements ApiError {}
+
+    /** The credentials of an open stream or connection are no longer valid. */
+    record SessionExpired(String problem) implements ApiError {}
+
+    /** The broker cannot check credentials now. */
+    record AuthenticationUnavailable(String problem) implements ApiError {}
+
+    record SecurityDisabled() implements ApiError {}
+
+    /**
+     * The principal has reached a quota.
+     *
+     * @param quota the name of the limit, as in {@code QuotaListing}
+     */
+    record QuotaExceeded(String quota, long limit) implements ApiError {}
+
+    record UnknownUser(String user) implements ApiError {}
+
+    record UserAlreadyExists(String user) implements ApiError {}
+
+    record LastSuperUser(String user) implements ApiError {}
+
     record InternalServerError(String incident) implements ApiError {}
 
     default ApiException asException() {

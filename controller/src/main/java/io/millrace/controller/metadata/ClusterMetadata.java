@@ -27,6 +27,7 @@ import java.util.TreeSet;
  * @param rebalancing whether a replica rebalance is running; when it is stopped, its unfinished reassignments are
  *     reverted
  * @param quorum the voters of the metadata group
+ * @param security the users, ACL rules and quotas
  */
 public record ClusterMetadata(
         Optional<String> clusterId,
@@ -38,6 +39,7 @@ public record ClusterMetadata(
         DynamicSettings brokerSettings,
         boolean rebalancing,
         MetadataQuorum quorum,
+        SecurityMetadata security,
         long appliedIndex) {
 
     /**
@@ -80,6 +82,7 @@ public record ClusterMetadata(
                 DynamicSettings.NONE,
                 false,
                 MetadataQuorum.UNKNOWN,
+                SecurityMetadata.EMPTY,
                 appliedIndex);
     }
 
@@ -213,6 +216,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 quorum,
+                security,
                 index);
     }
 
@@ -235,6 +239,7 @@ public record ClusterMetadata(
                         brokerSettings,
                         rebalancing,
                         quorum,
+                        security,
                         appliedIndex),
                 new MetadataResult.Claimed(epoch, id));
     }
@@ -420,6 +425,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 command.rebalancing(),
                 quorum,
+                security,
                 appliedIndex);
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
     }
@@ -492,6 +498,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 quorum,
+                security,
                 appliedIndex);
     }
 
@@ -507,6 +514,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 quorum,
+                security,
                 appliedIndex);
     }
 
@@ -521,6 +529,7 @@ public record ClusterMetadata(
                 after,
                 rebalancing,
                 quorum,
+                security,
                 appliedIndex);
     }
 
@@ -534,6 +543,23 @@ public record ClusterMetadata(
                 topics,
                 brokerSettings,
                 rebalancing,
+                after,
+                security,
+                appliedIndex);
+    }
+
+    /** Returns this metadata with other users, ACL rules and quotas. */
+    public ClusterMetadata withSecurity(SecurityMetadata after) {
+        return new ClusterMetadata(
+                clusterId,
+                controllerEpoch,
+                controllerId,
+                brokers,
+                draining,
+                topics,
+                brokerSettings,
+                rebalancing,
+                quorum,
                 after,
                 appliedIndex);
     }

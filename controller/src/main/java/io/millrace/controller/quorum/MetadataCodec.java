@@ -2,15 +2,20 @@ package io.millrace.controller.quorum;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.KeyDeserializer;
 import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.protocol.security.Principal;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
@@ -53,6 +58,7 @@ public final class MetadataCodec {
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .addModule(new Jdk8Module())
+            .addModule(new SimpleModule().addKeyDeserializer(Principal.class, new PrincipalKeyDeserializer()))
             .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
             .enable(
                     DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES,
@@ -65,6 +71,14 @@ public final class MetadataCodec {
             .build();
 
     private MetadataCodec() {}
+
+    /** The inverse of {@link Principal#toString}, which Jackson uses to write a map key. */
+    private static final class PrincipalKeyDeserializer extends KeyDeserializer {
+        @Override
+        public Principal deserializeKey(String key, DeserializationContext context) {
+            return Principal.parse(key);
+        }
+    }
 
     public static Payload encode(MetadataCommand command) {
         return Payload.wrap(toJson(command).getBytes(StandardCharsets.UTF_8));
@@ -103,7 +117,10 @@ public final class MetadataCodec {
     static ClusterMetadata decodeState(Payload payload) {
         try {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-            return JSON.treeToValue(withoutVersion(tree), ClusterMetadata.class);
+            ObjectNode state = withoutVersion(tree);
+            // Snapshots from before the security metadata existed lack the field.
+            state.putIfAbsent("security", JSON.valueToTree(SecurityMetadata.EMPTY));
+            return JSON.treeToValue(state, ClusterMetadata.class);
         } catch (IOException e) {
             throw malformed(e);
         }

@@ -401,6 +401,56 @@ public final class ErrorDescriptions {
                             "internal broker error; search the broker's log for incident " + f.incident())
                     .with("incident", f.incident());
         }
+        return describeSecurityError(apiError);
+    }
+
+    private static ErrorDescription describeSecurityError(ApiError apiError) {
+        if (apiError instanceof ApiError.NotAuthenticated f) {
+            return description(
+                    Code.UNAUTHENTICATED, ErrorReason.NOT_AUTHENTICATED, "authentication failed: " + f.problem());
+        } else if (apiError instanceof ApiError.SessionExpired f) {
+            return description(
+                            Code.UNAUTHENTICATED,
+                            ErrorReason.SESSION_EXPIRED,
+                            "the session has expired: " + f.problem() + "; reconnect with current credentials")
+                    .retryAfter(OVERLOAD_RETRY_DELAY);
+        } else if (apiError instanceof ApiError.AuthenticationUnavailable f) {
+            return description(
+                            Code.UNAVAILABLE,
+                            ErrorReason.AUTHENTICATION_UNAVAILABLE,
+                            "the broker cannot check credentials now: " + f.problem())
+                    .with("problem", f.problem())
+                    .retryAfter(STARTUP_RETRY_DELAY);
+        } else if (apiError instanceof ApiError.SecurityDisabled) {
+            return description(
+                    Code.FAILED_PRECONDITION,
+                    ErrorReason.SECURITY_DISABLED,
+                    "users and ACLs are unavailable because security is disabled; set millrace.security.enabled");
+        } else if (apiError instanceof ApiError.QuotaExceeded f) {
+            return description(
+                            Code.RESOURCE_EXHAUSTED,
+                            ErrorReason.QUOTA_EXCEEDED,
+                            "the quota " + f.quota() + " is exceeded; the limit is " + f.limit() + " on each broker")
+                    .with("quota", f.quota())
+                    .with("limit", f.limit())
+                    .retryAfter(STARTUP_RETRY_DELAY);
+        } else if (apiError instanceof ApiError.UnknownUser f) {
+            return description(Code.NOT_FOUND, ErrorReason.UNKNOWN_USER, "there is no user '" + escape(f.user()) + "'")
+                    .with("user", escape(f.user()));
+        } else if (apiError instanceof ApiError.UserAlreadyExists f) {
+            return description(
+                            Code.ALREADY_EXISTS,
+                            ErrorReason.USER_ALREADY_EXISTS,
+                            "user '" + escape(f.user()) + "' already exists")
+                    .with("user", escape(f.user()));
+        } else if (apiError instanceof ApiError.LastSuperUser f) {
+            return description(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.LAST_SUPER_USER,
+                            "user '" + escape(f.user())
+                                    + "' is the last super user; make another user a super user first")
+                    .with("user", escape(f.user()));
+        }
         throw new IllegalStateException("unmapped error: " + apiError);
     }
 

@@ -20,6 +20,7 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
 import java.util.List;
@@ -68,6 +69,7 @@ class GroupsTopicCreationTest {
                 DynamicSettings.NONE,
                 false,
                 MetadataQuorum.of(Set.of(1, 2, 3)),
+                SecurityMetadata.EMPTY,
                 1);
     }
 

@@ -12,6 +12,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.routing.ReplicaId;
@@ -121,6 +122,7 @@ class HealthCheckTest {
                 DynamicSettings.NONE,
                 false,
                 MetadataQuorum.of(Set.of(1, 2, 3)),
+                SecurityMetadata.EMPTY,
                 100);
         return HealthCheck.of(new HealthCheck.Observations(
                 1,
