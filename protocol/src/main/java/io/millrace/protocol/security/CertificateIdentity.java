@@ -48,7 +48,7 @@ public final class CertificateIdentity {
     /** Returns {@code Broker:ID} for a broker's certificate, and otherwise the result of {@link #user}. */
     public static Optional<Principal> principal(X509Certificate certificate) {
         OptionalInt id = brokerId(certificate);
-        return id.isPresent() ? Optional.of(new Principal("Broker", String.valueOf(id.getAsInt()))) : user(certificate);
+        return id.isPresent() ? Optional.of(Principal.broker(id.getAsInt())) : user(certificate);
     }
 
     /**
@@ -65,7 +65,7 @@ public final class CertificateIdentity {
                 }
             }
             return names.size() == 1 && names.get(0) instanceof String name && !isReserved(name)
-                    ? Optional.of(new Principal("User", name))
+                    ? Optional.of(Principal.user(name).requireUser())
                     : Optional.empty();
         } catch (NamingException | IllegalArgumentException e) {
             return Optional.empty();
@@ -78,7 +78,7 @@ public final class CertificateIdentity {
     }
 
     static boolean isReserved(String name) {
-        return name.isEmpty() || name.equals("*") || name.equals(Principal.ANONYMOUS.name());
+        return name.equals(Principal.ANY_USER.name()) || name.equals(Principal.ANONYMOUS.name());
     }
 
     private static List<String> alternativeNames(X509Certificate certificate, Set<Integer> tags) {
