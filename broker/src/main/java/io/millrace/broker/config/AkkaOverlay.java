@@ -47,6 +47,7 @@ final class AkkaOverlay {
                 s.cluster(),
                 s.clientListener(),
                 s.http(),
+                s.security(),
                 s.messageBytesMax(),
                 s.requestBytesMax(),
                 s.decompressedBytesMax(),

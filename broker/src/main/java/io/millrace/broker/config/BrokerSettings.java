@@ -50,6 +50,7 @@ public record BrokerSettings(
         Cluster cluster,
         ClientListener clientListener,
         Http http,
+        SecuritySettings security,
         int messageBytesMax,
         int requestBytesMax,
         int decompressedBytesMax,

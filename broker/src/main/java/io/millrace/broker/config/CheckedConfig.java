@@ -41,6 +41,16 @@ final class CheckedConfig {
         return value(key, Config::getStringList, List.of());
     }
 
+    /** Returns a list of objects that hold secrets. A problem does not quote the value. */
+    List<? extends Config> secretObjects(String key) {
+        try {
+            return config.getConfigList(key);
+        } catch (ConfigException e) {
+            problem(key, "must be a list of objects");
+            return List.of();
+        }
+    }
+
     Optional<Path> path(String key) {
         String text = string(key);
         if (text.isEmpty()) {

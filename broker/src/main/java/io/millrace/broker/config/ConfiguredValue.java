@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
  * @param location the exact origin: file and line, environment variable, command line key, or scope of a dynamic setting
  */
 public record ConfiguredValue(String key, Object value, Origin origin, Optional<String> location) {
-    /** Matches keys whose values are hidden. Millrace has no secret settings of its own, but libraries may. */
-    private static final Pattern SECRET = Pattern.compile(".*(password|secret|passphrase|credential|api-key|token).*");
+    /** Matches keys whose values are hidden: Millrace's initial users, and the secrets of libraries. */
+    private static final Pattern SECRET = Pattern.compile(".*(initial-users|password|secret|passphrase|credential|api-key|token).*");
 
     /** The sources of a value, in order of increasing precedence. */
     public enum Origin {

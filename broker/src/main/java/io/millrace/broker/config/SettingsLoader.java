@@ -30,6 +30,7 @@ import java.util.regex.Pattern;
 /** The loader that merges the sources of settings, and rejects unknown keys and unreadable files. */
 public final class SettingsLoader {
     private static final String ROOT = "millrace";
+    private static final String INITIAL_USERS = "millrace.security.initial-users";
     private static final String ENVIRONMENT_PREFIX = "MILLRACE_";
     /** The prefixes of origin descriptions. They are followed by the variable name or the key. */
     static final String ORIGIN_ENVIRONMENT = "environment variable ";
@@ -127,7 +128,7 @@ public final class SettingsLoader {
                     .withFallback(reference)
                     .resolve();
         } catch (ConfigException e) {
-            problems.add(String.valueOf(e.getMessage()));
+            problems.add(withoutCredentials(e));
             throw new InvalidSettingsException(problems);
         }
     }
@@ -177,9 +178,14 @@ public final class SettingsLoader {
             return ConfigFactory.parseFile(
                     file.toFile(), ConfigParseOptions.defaults().setAllowMissing(false));
         } catch (ConfigException e) {
-            problems.add(String.valueOf(e.getMessage()));
+            problems.add(withoutCredentials(e));
             return ConfigFactory.empty();
         }
+    }
+
+    /** Returns the message of a syntax error. The parser quotes the text near the error, which may be a credential. */
+    private static String withoutCredentials(ConfigException e) {
+        return String.valueOf(e.getMessage()).replaceAll("SCRAM-SHA-\\d+\\$[A-Za-z0-9+/=:$]*", "(not shown)");
     }
 
     /** Checks the keys of the configuration file. Each must be a known Millrace setting or belong to a library. */
@@ -232,7 +238,7 @@ public final class SettingsLoader {
                         .map(removed -> unknown(removed, origin))
                         .orElseGet(() -> "unknown " + origin + didYouMean(variable, keyOf.keySet())));
             } else {
-                config = config.withValue(key, parse(known.get(key), entry.getValue(), origin));
+                config = config.withValue(key, parse(key, entry.getValue(), origin));
             }
         }
         return config;
@@ -247,7 +253,7 @@ public final class SettingsLoader {
             if (isMillrace ? !known.containsKey(key) : !isLibraryKey(key)) {
                 problems.add(unknown(key, origin));
             } else {
-                config = config.withValue(key, parse(known.get(key), entry.getValue(), origin));
+                config = config.withValue(key, parse(key, entry.getValue(), origin));
             }
         }
         return config;
@@ -259,9 +265,11 @@ public final class SettingsLoader {
     }
 
     /** Parses {@code a,b,c} or {@code [a, b, c]} if the setting is a list. All other values remain strings. */
-    private static ConfigValue parse(
-            @org.jspecify.annotations.Nullable ConfigValue example, String text, String origin) {
-        if (!(example instanceof ConfigList)) {
+    private ConfigValue parse(String key, String text, String origin) {
+        if (key.equals(INITIAL_USERS)) {
+            return parseInitialUsers(text, origin);
+        }
+        if (!(known.get(key) instanceof ConfigList)) {
             return ConfigValueFactory.fromAnyRef(text, origin);
         }
         String trimmed = text.strip();
@@ -275,6 +283,17 @@ public final class SettingsLoader {
                         : item)
                 .toList();
         return ConfigValueFactory.fromIterable(items, origin);
+    }
+
+    /** Parses the only setting that is a list of objects. The parser's error message would quote the credentials. */
+    private ConfigValue parseInitialUsers(String text, String origin) {
+        try {
+            return ConfigValueFactory.fromAnyRef(
+                    ConfigFactory.parseString("users = " + text).getAnyRef("users"), origin);
+        } catch (ConfigException e) {
+            problems.add(INITIAL_USERS + " must be a list of objects in HOCON or JSON (" + origin + ")");
+            return ConfigValueFactory.fromIterable(List.of(), origin);
+        }
     }
 
     static String variableOf(String key) {

@@ -85,6 +85,7 @@ final class SettingsReader {
                 cluster,
                 clientListener,
                 http,
+                new SecuritySettingsReader(config).read(),
                 messageBytesMax,
                 requestBytesMax,
                 (int) config.bytesBetween("max-decompressed-size", 64 * KIB, RecordBatch.DECOMPRESSED_BYTES_MAX),
