@@ -66,6 +66,14 @@ final class CheckedConfig {
         }
     }
 
+    /** Like {@link #path}, but a relative path in a configuration file is relative to that file's directory. */
+    Optional<Path> pathBesideFile(String key) {
+        return path(key).map(path -> {
+            String file = config.getValue(key).origin().filename();
+            return file == null ? path : Path.of(file).toAbsolutePath().resolveSibling(path);
+        });
+    }
+
     int intBetween(String key, int min, int max) {
         int value = value(key, Config::getInt, min);
         check(value >= min && value <= max, key, "is " + value + ", but must be between " + min + " and " + max);

@@ -18,7 +18,8 @@ import java.util.regex.Pattern;
  */
 public record ConfiguredValue(String key, Object value, Origin origin, Optional<String> location) {
     /** Matches keys whose values are hidden: Millrace's initial users, and the secrets of libraries. */
-    private static final Pattern SECRET = Pattern.compile(".*(initial-users|password|secret|passphrase|credential|api-key|token).*");
+    private static final Pattern SECRET =
+            Pattern.compile(".*(initial-users|password|secret|passphrase|credential|api-key|token).*");
 
     /** The sources of a value, in order of increasing precedence. */
     public enum Origin {

@@ -48,7 +48,9 @@ final class SecuritySettingsReader {
         boolean usersValid = config.problems().size() == problemsBefore;
         if (enabled) {
             config.check(
-                    !usersValid || !superUsers.isEmpty() || initialUsers.stream().anyMatch(InitialUser::superUser),
+                    !usersValid
+                            || !superUsers.isEmpty()
+                            || initialUsers.stream().anyMatch(InitialUser::superUser),
                     "security.super-users",
                     "is empty and millrace.security.initial-users has no super user, so the cluster could not be"
                             + " administered; set one of them, or run `millrace security init`");
@@ -95,13 +97,14 @@ final class SecuritySettingsReader {
             config.problem(key, "contains PEM text, but must be the path of a PEM file");
             return Optional.empty();
         }
-        return config.path(key);
+        return config.pathBesideFile(key);
     }
 
     private Set<Principal> superUsers() {
         Set<Principal> principals = new HashSet<>();
         for (String text : config.list("security.super-users")) {
-            Optional<Principal> user = text.startsWith("User:") ? user(text.substring("User:".length())) : Optional.empty();
+            Optional<Principal> user =
+                    text.startsWith("User:") ? user(text.substring("User:".length())) : Optional.empty();
             user.ifPresentOrElse(
                     principals::add,
                     () -> config.problem(
@@ -137,7 +140,8 @@ final class SecuritySettingsReader {
                 config.problem(INITIAL_USERS, entry + e.getMessage());
             } catch (ConfigException e) {
                 config.problem(
-                        INITIAL_USERS, entry + "must have the form { name = NAME, super-user = true, credentials = [...] }");
+                        INITIAL_USERS,
+                        entry + "must have the form { name = NAME, super-user = true, credentials = [...] }");
             }
         }
         return users;
@@ -154,7 +158,8 @@ final class SecuritySettingsReader {
         List<ScramCredential> credentials = entry.getStringList("credentials").stream()
                 .map(SecuritySettingsReader::credential)
                 .toList();
-        long mechanisms = credentials.stream().map(ScramCredential::mechanism).distinct().count();
+        long mechanisms =
+                credentials.stream().map(ScramCredential::mechanism).distinct().count();
         if (credentials.isEmpty() || mechanisms < credentials.size()) {
             throw new IllegalArgumentException("must have at least one credential, and at most one per mechanism");
         }
