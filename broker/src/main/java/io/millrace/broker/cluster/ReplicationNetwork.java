@@ -66,7 +66,8 @@ public final class ReplicationNetwork {
                     Optional.of(outboundHost).filter(host -> !host.isEmpty()),
                     cluster.name() + "@" + cluster.address(),
                     clusterId,
-                    limits));
+                    limits,
+                    Optional.empty()));
         } catch (IOException e) {
             throw new StartupException(
                     "millrace.cluster.replication-port: cannot listen on " + listen + ": " + e.getMessage(), e);

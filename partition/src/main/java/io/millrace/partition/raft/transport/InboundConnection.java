@@ -6,17 +6,24 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.codec.DecoderException;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.util.OptionalInt;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /** A connection on which another broker sends frames to this one. Confined to the event loop, unless noted. */
 final class InboundConnection extends ChannelInboundHandlerAdapter {
     /** Callbacks from the connection to its owner. */
     interface Listener {
-        /** Returns the broker id of the sender, or empty to reject the connection. */
+        /**
+         * Returns the broker id of the sender, or empty to reject the connection.
+         *
+         * @throws IllegalArgumentException if the sender has another broker's certificate
+         */
         OptionalInt onHandshake(InboundConnection connection, Handshake handshake);
 
         /** Called for each frame that is dropped because too many bytes wait for the local members. */
@@ -49,12 +56,25 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the Akka address of the sender, or null until the handshake is accepted. */
-    @Nullable String peer() {
+    @Nullable
+    String peer() {
         return peer;
     }
 
     SocketAddress remote() {
         return remote;
+    }
+
+    /** See {@link PeerTlsHandler#requireCertificateOf}. The connection must use TLS. */
+    void requireCertificateOf(int brokerId) {
+        channel.pipeline().get(PeerTlsHandler.class).requireCertificateOf(brokerId);
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+        if (event instanceof SslHandshakeCompletionEvent done && done.cause() instanceof SSLException failure) {
+            reject(PeerTlsHandler.describe(failure));
+        }
     }
 
     @Override
@@ -107,7 +127,9 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-        if (cause instanceof IOException && !(cause instanceof FrameRejectedException)) {
+        if ((cause instanceof DecoderException ? cause.getCause() : cause) instanceof SSLException failure) {
+            reject(PeerTlsHandler.describe(failure));
+        } else if (cause instanceof IOException && !(cause instanceof FrameRejectedException)) {
             // A process that is killed with unread data resets its connections instead of closing them.
             var unused = ctx.close();
         } else {

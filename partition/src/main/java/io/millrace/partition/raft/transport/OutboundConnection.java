@@ -5,6 +5,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.ReferenceCountUtil;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -12,6 +13,8 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,6 +24,9 @@ import org.slf4j.LoggerFactory;
  * <p>Any thread may queue a frame, which refers to its payloads without copying them. The event loop copies queued
  * frames into direct buffers, but only while the socket accepts data. Many small frames therefore share one write, and
  * a slow peer holds little direct memory.
+ *
+ * <p>With TLS, the buffers are on the heap, where the JDK encrypts fastest, and they fill whole TLS records. Nothing is
+ * sent before the certificate has proved that the other side is the expected broker.
  *
  * <p>A frame is dropped if the queue is full. Raft treats that as network loss and retransmits.
  */
@@ -33,7 +39,10 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
 
     private final Channel channel;
     private final Handshake handshake;
+    private final int brokerId;
+    private final @Nullable PeerTlsHandler tls;
     private final long queueBytesMax;
+    private final PeerRejections rejections;
     private final Runnable onDrop;
     /** The parts of each frame, starting with its length. */
     private final Queue<ByteBuffer[]> queue = new ConcurrentLinkedQueue<>();
@@ -46,17 +55,34 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     private volatile boolean established;
 
     // Confined to the event loop
+    private boolean handshakeSent;
     private int nextPart;
     private long writes;
     private long writesSeen;
     private long framesSentAtLastPing;
     private long pingSentMillis;
 
-    /** @param onDrop called for each frame that is dropped because the queue is full */
-    OutboundConnection(Channel channel, Handshake handshake, long queueBytesMax, Runnable onDrop, long nowMillis) {
+    /**
+     * Creates the handler.
+     *
+     * @param channel a channel whose pipeline already has its {@link PeerTlsHandler}, if it uses TLS
+     * @param brokerId the id of the receiver
+     * @param onDrop called for each frame that is dropped because the queue is full
+     */
+    OutboundConnection(
+            Channel channel,
+            Handshake handshake,
+            int brokerId,
+            long queueBytesMax,
+            PeerRejections rejections,
+            Runnable onDrop,
+            long nowMillis) {
         this.channel = channel;
         this.handshake = handshake;
+        this.brokerId = brokerId;
+        this.tls = channel.pipeline().get(PeerTlsHandler.class);
         this.queueBytesMax = queueBytesMax;
+        this.rejections = rejections;
         this.onDrop = onDrop;
         this.pingSentMillis = nowMillis;
     }
@@ -107,7 +133,9 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
                 return;
             }
             int bytes = (int) Math.min(queuedBytes.get(), WRITE_BYTES_MAX);
-            ByteBuf buffer = channel.alloc().directBuffer(bytes, bytes);
+            ByteBuf buffer = tls == null
+                    ? channel.alloc().directBuffer(bytes, bytes)
+                    : channel.alloc().heapBuffer(bytes, bytes);
             fill(buffer);
             queuedBytes.addAndGet(-bytes);
             writes++;
@@ -134,6 +162,32 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelActive(ChannelHandlerContext ctx) {
+        if (tls == null) {
+            sendHandshake();
+        }
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
+        if (tls == null || handshakeSent || !(event instanceof SslHandshakeCompletionEvent done)) {
+            return;
+        }
+        if (done.isSuccess()) {
+            try {
+                tls.requireCertificateOf(brokerId);
+                sendHandshake();
+            } catch (IllegalArgumentException e) {
+                rejections.onUntrustedReceiver(handshake.to(), String.valueOf(e.getMessage()));
+                close();
+            }
+        } else if (done.cause() instanceof SSLException failure) {
+            rejections.onUntrustedReceiver(handshake.to(), PeerTlsHandler.describe(failure));
+            close();
+        }
+    }
+
+    private void sendHandshake() {
+        handshakeSent = true;
         enqueue(List.of(handshake.toFrame()));
     }
 
@@ -141,8 +195,10 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         ReferenceCountUtil.release(message);
-        pingSentMillis = NO_PING_PENDING;
-        established = true;
+        if (handshakeSent) {
+            pingSentMillis = NO_PING_PENDING;
+            established = true;
+        }
     }
 
     @Override

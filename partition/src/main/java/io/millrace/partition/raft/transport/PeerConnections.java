@@ -27,9 +27,11 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +46,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
     /** Delay before a failing connection is logged. A starting broker needs some time to learn its cluster id. */
     private static final long WARN_AFTER_MILLIS = 60_000;
 
+    private static final int OUTBOUND_HANDSHAKES_MAX = 1_024;
+
     private static final long NOT_FAILING = Long.MAX_VALUE;
     private static final long WARNED = Long.MAX_VALUE - 1;
 
@@ -57,13 +61,15 @@ public final class PeerConnections implements PeerTransport, Closeable {
      * @param outboundHost the local host for outbound connections; empty to let the operating system choose
      * @param self the Akka address of this broker
      * @param clusterId returns an empty string until the id is known; no connections are made until then
+     * @param tls empty for plaintext connections without authentication
      */
     public record Settings(
             InetSocketAddress listen,
             Optional<String> outboundHost,
             String self,
             Supplier<String> clusterId,
-            Limits limits) {}
+            Limits limits,
+            Optional<PeerTls> tls) {}
 
     /**
      * Limits on memory and connections.
@@ -111,6 +117,10 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private final EventLoopGroup loops;
     private final EventLoop inboundLoop;
     private final EventLoop outboundLoop;
+    private final ExecutorService inboundHandshakes;
+    /** Separate from the inbound ones, so that a flood of connections does not delay this broker's own. */
+    private final ExecutorService outboundHandshakes;
+
     private final Map<String, Peer> peers = new ConcurrentHashMap<>();
     private final LongAdder framesDropped = new LongAdder();
     private final PeerRejections rejections = new PeerRejections();
@@ -139,10 +149,19 @@ public final class PeerConnections implements PeerTransport, Closeable {
         this.loops = EventLoops.create("replication", Runtime.getRuntime().availableProcessors() > 2 ? 2 : 1);
         this.inboundLoop = loops.next();
         this.outboundLoop = loops.next();
+        this.inboundHandshakes = PeerTlsHandler.newHandshakeExecutor(
+                "replication-tls-in", settings.limits().handshakesMax());
+        this.outboundHandshakes = PeerTlsHandler.newHandshakeExecutor("replication-tls-out", OUTBOUND_HANDSHAKES_MAX);
         this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
         this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
         this.listener = new PeerListener(
-                settings, this::brokerIdOf, receiveMemory, receivers, rejections, framesDropped::increment);
+                settings,
+                this::brokerIdOf,
+                receiveMemory,
+                receivers,
+                rejections,
+                inboundHandshakes,
+                framesDropped::increment);
         ChannelFuture bound = new ServerBootstrap()
                 .group(inboundLoop)
                 .channel(NioServerSocketChannel.class)
@@ -256,6 +275,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
     @Override
     public void close() {
         EventLoops.shutDown(loops);
+        inboundHandshakes.shutdownNow();
+        outboundHandshakes.shutdownNow();
     }
 
     // Outbound loop
@@ -322,8 +343,18 @@ public final class PeerConnections implements PeerTransport, Closeable {
             return;
         }
         EventLoops.configure(channel);
+        settings.tls().ifPresent(tls -> {
+            SSLEngine engine = tls.newClientEngine(peer.address.getHostString(), peer.address.getPort());
+            channel.pipeline().addLast(new PeerTlsHandler(tls, engine, channel, outboundHandshakes));
+        });
         OutboundConnection connection = new OutboundConnection(
-                channel, handshake, settings.limits().queueBytesMax(), framesDropped::increment, nowMillis());
+                channel,
+                handshake,
+                peer.brokerId,
+                settings.limits().queueBytesMax(),
+                rejections,
+                framesDropped::increment,
+                nowMillis());
         channel.pipeline().addLast(connection);
         InetSocketAddress local = settings.outboundHost()
                 .map(host -> new InetSocketAddress(host, 0))

@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -23,6 +24,8 @@ import java.util.function.Function;
  * <p>Each member of the cluster has at most one connection. All other connections have not sent a handshake yet. Their
  * number is limited in total and per address, and at a limit the oldest one is closed. A broker sends its handshake
  * immediately, so a flood of silent connections does not lock it out.
+ *
+ * <p>With TLS, the broker id in a connection's certificate must be the id of the member that its handshake names.
  *
  * <p>All connections must use the same event loop, to which this class is confined.
  */
@@ -36,6 +39,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
     private final ReceiveMemoryPool memory;
     private final ReceiverRegistry receivers;
     private final PeerRejections rejections;
+    private final Executor tlsHandshakes;
     private final Runnable onFrameDropped;
     private final Map<String, InboundConnection> byPeer = new HashMap<>();
     /** The connections without a handshake, oldest first. */
@@ -48,6 +52,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
             ReceiveMemoryPool memory,
             ReceiverRegistry receivers,
             PeerRejections rejections,
+            Executor tlsHandshakes,
             Runnable onFrameDropped) {
         this.settings = settings;
         this.limits = settings.limits();
@@ -55,6 +60,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
         this.memory = memory;
         this.receivers = receivers;
         this.rejections = rejections;
+        this.tlsHandshakes = tlsHandshakes;
         this.onFrameDropped = onFrameDropped;
     }
 
@@ -79,6 +85,8 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
                 limits.receiveTimeout(),
                 () -> connection.peer() == null ? InboundConnection.HANDSHAKE_BYTES_MAX : limits.frameBytesMax(),
                 BoundedFrameDecoder.OversizePolicy.CLOSE);
+        settings.tls().ifPresent(tls -> channel.pipeline()
+                .addLast(new PeerTlsHandler(tls, tls.newServerEngine(), channel, tlsHandshakes)));
         channel.pipeline().addLast(decoder, connection);
     }
 
@@ -115,6 +123,9 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
                 && handshake.clusterId().equals(clusterId);
         OptionalInt brokerId = isForThisBroker ? brokerIdOf.apply(handshake.from()) : OptionalInt.empty();
         if (brokerId.isPresent()) {
+            if (settings.tls().isPresent()) {
+                connection.requireCertificateOf(brokerId.getAsInt());
+            }
             removePending(connection);
             // A crashed host sends no FIN, so close a peer's old connection when it reconnects.
             InboundConnection earlier = byPeer.put(handshake.from(), connection);

@@ -16,6 +16,7 @@ public final class PeerRejections {
     private final RateLimitedLog connectionLog = new RateLimitedLog(LOG);
     private final RateLimitedLog limitLog = new RateLimitedLog(LOG);
     private final RateLimitedLog unknownPeerLog = new RateLimitedLog(LOG);
+    private final RateLimitedLog receiverLog = new RateLimitedLog(LOG);
     private final RateLimitedLog messageLog = new RateLimitedLog(LOG);
 
     /** Returns the number of connections closed because of their handshake, their framing or a limit. */
@@ -41,6 +42,12 @@ public final class PeerRejections {
         connections.increment();
         connectionLog.warn(
                 "Closed a replication connection from {}: {}", remote, ClientText.escape(problem, PROBLEM_CHARS_MAX));
+    }
+
+    void onUntrustedReceiver(String peer, String problem) {
+        connections.increment();
+        receiverLog.warn(
+                "Closed the replication connection to {}: {}", peer, ClientText.escape(problem, PROBLEM_CHARS_MAX));
     }
 
     /** Not a warning, because brokers learn the cluster id and each other's membership at different times. */

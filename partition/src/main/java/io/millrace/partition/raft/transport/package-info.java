@@ -10,6 +10,9 @@
  *
  * <p>Each direction has its own connection. Artery carries the messages while there is none, but uses several threads
  * on each side per message. {@code ArterySendWindows} bounds the bytes in its queues. Decision 023 lists all limits.
+ *
+ * <p>In a secure cluster, {@code PeerTlsHandler} adds mutual TLS, and both ends check that the broker id in the other's
+ * certificate is the id of the member that they expect.
  */
 @NullMarked
 package io.millrace.partition.raft.transport;

@@ -56,7 +56,8 @@ class PeerConnectionsTest {
                         self,
                         () -> clusterId,
                         new PeerConnections.Limits(
-                                80 << 20, 64L << 20, RECEIVE_BYTES_MAX, receiveTimeout, HANDSHAKES_MAX)),
+                                80 << 20, 64L << 20, RECEIVE_BYTES_MAX, receiveTimeout, HANDSHAKES_MAX),
+                        Optional.empty()),
                 new PeerConnections.Timing(10, 20, 500));
         open.add(connections);
         return connections;
