@@ -1,0 +1,40 @@
+package io.millrace.broker.security.tls;
+
+import io.millrace.broker.config.SecuritySettings;
+import io.millrace.protocol.security.CertifiedKey;
+import io.millrace.protocol.security.Pem;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.util.List;
+
+/**
+ * The parsed content of the TLS files. Instances are equal if the files have the same keys and certificates.
+ *
+ * @param clientAuthorities the same as {@code brokerAuthorities} unless {@code client-ca} is set
+ */
+record TlsFiles(
+        CertifiedKey identity, List<X509Certificate> brokerAuthorities, List<X509Certificate> clientAuthorities) {
+
+    static TlsFiles read(SecuritySettings.Tls settings) throws IOException {
+        CertifiedKey identity;
+        try {
+            identity = CertifiedKey.read(settings.certificate(), settings.key());
+        } catch (IOException e) {
+            throw new IOException(e.getMessage() + " (millrace.security.tls.certificate and key)", e);
+        }
+        List<X509Certificate> brokers = authorities(settings.ca(), "ca");
+        return new TlsFiles(
+                identity,
+                brokers,
+                settings.clientCa().isPresent() ? authorities(settings.clientCa().get(), "client-ca") : brokers);
+    }
+
+    private static List<X509Certificate> authorities(Path file, String setting) throws IOException {
+        try {
+            return Pem.readCertificates(file);
+        } catch (IOException e) {
+            throw new IOException(e.getMessage() + " (millrace.security.tls." + setting + ")", e);
+        }
+    }
+}
