@@ -8,6 +8,7 @@ import io.millrace.broker.cluster.BootstrapService;
 import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.ReplicationNetwork;
 import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.ExposureCheck;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.MemoryLimit;
@@ -16,6 +17,7 @@ import io.millrace.broker.observability.logging.AuditOutput;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
 import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.security.audit.AuditLog;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.broker.storage.NativeLibraries;
 import io.millrace.broker.storage.StartupException;
@@ -88,8 +90,9 @@ public final class Broker implements AutoCloseable {
     /**
      * Starts a broker. The broker is not ready yet when this method returns; see {@link #whenReady()}.
      *
-     * @throws StartupException if the data directory or a port is unavailable
-     * @throws io.millrace.broker.config.InvalidSettingsException if the settings conflict with the data directory
+     * @throws StartupException if the data directory, a port or the TLS files are unavailable
+     * @throws io.millrace.broker.config.InvalidSettingsException if the settings conflict with the data directory, or
+     *     would expose a broker without security
      */
     public static Broker start(BrokerSettings settings) {
         return start(settings, Authorizer.ALLOW_ALL);
@@ -99,16 +102,20 @@ public final class Broker implements AutoCloseable {
     public static Broker start(BrokerSettings settings, Authorizer authorizer) {
         long startedNanos = System.nanoTime();
         LOG.info(
-                "Millrace {} broker {} of cluster '{}': clients {}, HTTP {}, brokers {}, data {}",
+                "Millrace {} broker {} of cluster '{}': clients {}, HTTP {}://{}, brokers {}, security {}, data {}",
                 Version.TEXT,
                 settings.brokerId(),
                 settings.cluster().name(),
                 settings.clientListener().advertised(),
+                settings.security().httpScheme(),
                 settings.http().address(),
                 settings.cluster().address(),
+                settings.security().enabled() ? "on" : "off",
                 settings.dataDir().toAbsolutePath().normalize());
         FileDescriptors.ofProcess().adviceAtStart().ifPresent(LOG::info);
         MemoryLimit.ofProcess().warningAtStart().ifPresent(LOG::warn);
+        ExposureCheck.check(settings);
+        BrokerTls.check(settings); // before the data directory is marked as secured
         DataDirectory directory = DataDirectory.open(settings);
         BrokerListeners listeners = null;
         AuditOutput auditOutput = null;

@@ -19,18 +19,21 @@ import io.millrace.broker.listener.stream.NativeProtocol;
 import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.ClientPortMeters;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.partition.raft.transport.PeerConnections;
 import java.io.Closeable;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** The listeners that the broker runs itself. Akka manages all other ports. */
-record BrokerListeners(PeerConnections peers, ClientListener clients, ConnectionLimits limits) implements Closeable {
+record BrokerListeners(PeerConnections peers, ClientListener clients, ConnectionLimits limits, Optional<BrokerTls> tls)
+        implements Closeable {
     /** How long requests in flight may continue after the client port is closed. */
     private static final Duration DRAIN = Duration.ofSeconds(3);
 
@@ -45,8 +48,14 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
     static BrokerListeners open(BrokerSettings settings, Supplier<String> clusterId) {
         ConnectionLimits limits =
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
-        PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax());
-        return new BrokerListeners(peers, new ClientListener(limits.clients()), limits);
+        Optional<BrokerTls> tls = BrokerTls.open(settings);
+        try {
+            PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax());
+            return new BrokerListeners(peers, new ClientListener(limits.clients()), limits, tls);
+        } catch (RuntimeException e) {
+            tls.ifPresent(BrokerTls::close);
+            throw e;
+        }
     }
 
     /** Opens the client port. A graceful shutdown closes it and drains the requests in flight. */
@@ -84,5 +93,6 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
     public void close() {
         peers.close();
         clients.close();
+        tls.ifPresent(BrokerTls::close);
     }
 }

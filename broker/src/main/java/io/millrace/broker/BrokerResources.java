@@ -7,7 +7,9 @@ import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
 import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.security.audit.AuditLog;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
+import java.util.Optional;
 
 /** The objects that {@link Broker} creates before the actor system starts. It also closes those that need closing. */
 record BrokerResources(
@@ -20,6 +22,11 @@ record BrokerResources(
         BrokerMetrics metrics,
         AuditLog audit,
         Authorizer authorizer) {
+
+    /** Returns the source of TLS engines, or empty if security is off. */
+    Optional<BrokerTls> tls() {
+        return connections.tls();
+    }
 
     /** Returns the cluster id. It is empty only before the broker has joined, when it exchanges nothing with peers. */
     String clusterId() {

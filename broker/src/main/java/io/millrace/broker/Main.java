@@ -1,9 +1,11 @@
 package io.millrace.broker;
 
 import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.ExposureCheck;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.config.SettingsLoader;
 import io.millrace.broker.observability.logging.Logging;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.broker.storage.FreeSpaceWaiter;
 import io.millrace.broker.storage.StartupException;
@@ -73,6 +75,8 @@ public final class Main implements Callable<Integer> {
 
     /** Runs {@code bin/millrace broker start}. */
     public static void main(String[] arguments) {
+        // The JDK offers this only for the whole process. A renegotiation is expensive, and could change the identity.
+        System.setProperty("jdk.tls.rejectClientInitiatedRenegotiation", "true");
         int exitCode = run(arguments, System.err);
         // Exit explicitly, so that a stray non-daemon thread cannot keep the process alive.
         System.exit(exitCode);
@@ -115,6 +119,8 @@ public final class Main implements Callable<Integer> {
         allOverrides.putAll(overrides);
         BrokerSettings settings = SettingsLoader.load(Optional.ofNullable(file), System.getenv(), allOverrides);
         if (checkOnly) {
+            ExposureCheck.check(settings);
+            BrokerTls.check(settings);
             DataDirectory.check(settings);
             System.out.println("The configuration is valid: broker " + settings.brokerId() + " of cluster '"
                     + settings.cluster().name() + "'.");

@@ -1,12 +1,22 @@
 package io.millrace.broker;
 
+import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
+import io.grpc.Metadata;
+import io.grpc.TlsChannelCredentials;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.stub.MetadataUtils;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.SettingsLoader;
 import io.millrace.broker.security.Authorizer;
+import io.millrace.protocol.security.CertifiedKey;
+import io.millrace.protocol.security.Pem;
+import io.millrace.protocol.security.SecurityDirectory;
+import io.millrace.protocol.security.TlsStores;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -14,30 +24,114 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLContext;
 
 /** A real broker in this JVM, with gRPC and HTTP on loopback, LevelDB, and logs on disk. */
 final class TestBroker implements AutoCloseable {
     private static final long READY_SECONDS_MAX = 60;
 
+    /** The super user of a secure broker. */
+    static final String ADMIN = "admin";
+
+    static final String ADMIN_PASSWORD = "test-admin-password";
+
     private final Broker broker;
     private final BrokerSettings settings;
+    private final List<ManagedChannel> channels = new CopyOnWriteArrayList<>();
     private final ManagedChannel channel;
 
     private TestBroker(Broker broker, BrokerSettings settings) {
         this.broker = broker;
         this.settings = settings;
-        this.channel = NettyChannelBuilder.forAddress(
-                        "127.0.0.1", settings.clientListener().address().port())
-                .usePlaintext()
-                .maxInboundMessageSize(16 << 20)
-                .build();
+        this.channel = newChannel(defaultAuthorization(), Optional.empty());
+    }
+
+    /**
+     * Starts a broker with security. {@link #channel()} and {@link #http} then act as {@link #ADMIN}. A second start in
+     * the same directory reuses the data and the certificates.
+     */
+    static TestBroker startSecure(Path directory, Map<String, String> overrides) throws Exception {
+        BrokerSettings settings = secureSettings(directory, overrides);
+        TestBroker started = new TestBroker(Broker.start(settings), settings);
+        started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
+        return started;
+    }
+
+    /** Returns the settings of broker 1, with the subdirectories {@code data} and {@code security}. */
+    static BrokerSettings secureSettings(Path directory, Map<String, String> overrides) throws IOException {
+        Path files = directory.resolve("security");
+        SecurityDirectory security = Files.exists(files)
+                ? SecurityDirectory.open(files)
+                : SecurityDirectory.init(files, Map.of(1, List.of("localhost", "127.0.0.1")), ADMIN, ADMIN_PASSWORD);
+        return settings(Optional.of(security.brokerConfig(1)), directory.resolve("data"), overrides);
+    }
+
+    /** Returns the value of an {@code Authorization} header. */
+    static String basic(String user, String password) {
+        return "Basic " + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns the files of a secure broker. */
+    SecurityDirectory security() throws IOException {
+        return SecurityDirectory.open(settings.dataDir().resolveSibling("security"));
+    }
+
+    /** Returns a client certificate that a secure broker accepts as {@code User:name}. */
+    CertifiedKey issueClient(String name) throws IOException {
+        Instant now = Instant.now();
+        return security().authority().issueClient(name, now.minusSeconds(60), now.plus(Duration.ofDays(1)));
+    }
+
+    /** Returns a client's context that trusts a secure broker. */
+    SSLContext sslContext(Optional<CertifiedKey> certificate) {
+        return TlsStores.context(certificate, authorities());
+    }
+
+    /** Returns a new channel, with TLS if the broker is secure. It is closed with the broker. */
+    ManagedChannel newChannel(Optional<String> authorization, Optional<CertifiedKey> certificate) {
+        int port = settings.clientListener().address().port();
+        ManagedChannelBuilder<?> builder;
+        if (settings.security().enabled()) {
+            var tls = TlsChannelCredentials.newBuilder().trustManager(TlsStores.trustManager(authorities()));
+            certificate.ifPresent(key -> tls.keyManager(TlsStores.keyManagers(key)));
+            builder = Grpc.newChannelBuilderForAddress("127.0.0.1", port, tls.build());
+        } else {
+            builder = NettyChannelBuilder.forAddress("127.0.0.1", port).usePlaintext();
+        }
+        authorization.ifPresent(value -> {
+            Metadata headers = new Metadata();
+            headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), value);
+            builder.intercept(MetadataUtils.newAttachHeadersInterceptor(headers));
+        });
+        ManagedChannel created = builder.maxInboundMessageSize(16 << 20).build();
+        channels.add(created);
+        return created;
+    }
+
+    private Optional<String> defaultAuthorization() {
+        return settings.security().enabled() ? Optional.of(basic(ADMIN, ADMIN_PASSWORD)) : Optional.empty();
+    }
+
+    private List<X509Certificate> authorities() {
+        try {
+            return Pem.readCertificates(settings.security().tls().orElseThrow().ca());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     static TestBroker start(Path directory, Map<String, String> overrides) throws Exception {
@@ -77,6 +171,11 @@ final class TestBroker implements AutoCloseable {
     }
 
     static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {
+        return settings(Optional.empty(), directory, overrides);
+    }
+
+    private static BrokerSettings settings(Optional<Path> file, Path directory, Map<String, String> overrides)
+            throws IOException {
         List<Integer> ports = freePorts(4);
         Map<String, String> all = new HashMap<>(Map.of(
                 "millrace.data-dir",
@@ -92,7 +191,7 @@ final class TestBroker implements AutoCloseable {
                 "millrace.cluster.replication-port",
                 ports.get(3).toString()));
         all.putAll(overrides);
-        return SettingsLoader.load(Optional.empty(), Map.of(), all);
+        return SettingsLoader.load(file, Map.of(), all);
     }
 
     static List<Integer> freePorts(int count) throws IOException {
@@ -126,18 +225,32 @@ final class TestBroker implements AutoCloseable {
     }
 
     HttpResponse<String> http(String method, String path) throws Exception {
-        URI uri = URI.create("http://" + settings.http().address() + path);
-        return HttpClient.newHttpClient()
-                .send(
-                        HttpRequest.newBuilder(uri)
-                                .method(method, HttpRequest.BodyPublishers.noBody())
-                                .build(),
-                        HttpResponse.BodyHandlers.ofString());
+        return http(method, path, defaultAuthorization(), Optional.empty());
+    }
+
+    HttpResponse<String> http(
+            String method, String path, Optional<String> authorization, Optional<CertifiedKey> certificate)
+            throws Exception {
+        HttpRequest.Builder request =
+                HttpRequest.newBuilder(httpUri(path)).method(method, HttpRequest.BodyPublishers.noBody());
+        authorization.ifPresent(value -> request.header("Authorization", value));
+        return httpClient(certificate).send(request.build(), HttpResponse.BodyHandlers.ofString());
+    }
+
+    URI httpUri(String path) {
+        return URI.create(
+                settings.security().httpScheme() + "://" + settings.http().address() + path);
+    }
+
+    HttpClient httpClient(Optional<CertifiedKey> certificate) {
+        return settings.security().enabled()
+                ? HttpClient.newBuilder().sslContext(sslContext(certificate)).build()
+                : HttpClient.newHttpClient();
     }
 
     @Override
     public void close() {
-        channel.shutdownNow();
+        channels.forEach(ManagedChannel::shutdownNow);
         broker.close();
     }
 }

@@ -115,7 +115,7 @@ final class SecuritySettingsReader {
 
     private static Optional<Principal> user(String name) {
         try {
-            return Optional.of(Principal.user(name))
+            return Optional.of(Principal.user(name).requireUser())
                     .filter(user -> !user.equals(Principal.ANY_USER) && !user.equals(Principal.ANONYMOUS));
         } catch (IllegalArgumentException e) {
             return Optional.empty();

@@ -66,6 +66,9 @@ public final class DataDirectory implements AutoCloseable {
             DirectoryMetadata metadata = found.map(known -> known.withConfiguredVoters(voters))
                     .orElseGet(() -> DirectoryMetadata.initial(
                             settings.brokerId(), settings.cluster().name(), voters));
+            if (settings.security().enabled()) {
+                metadata = metadata.asSecured();
+            }
             if (!found.equals(Optional.of(metadata))) {
                 write(path, metadata);
             }
@@ -277,6 +280,13 @@ public final class DataDirectory implements AutoCloseable {
         if (!metadata.clusterName().equals(name)) {
             conflicts.add("a cluster named '" + metadata.clusterName() + "', but millrace.cluster.name is '" + name
                     + "'" + advice);
+        }
+        if (metadata.secured()
+                && !settings.security().enabled()
+                && !settings.security().allowInsecure()) {
+            conflicts.add("a cluster with security, but millrace.security.enabled is off, so its users and ACLs would"
+                    + " not apply; restore the security settings (is a configuration file missing?), or set"
+                    + " millrace.security.allow-insecure = true");
         }
         ClusterRecord cluster = metadata.cluster();
         Set<Integer> voters = new TreeSet<>(settings.cluster().metadataVoters());

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param cluster null until the broker has bootstrapped or found a cluster
  * @param registeredAt a metadata log index at which the directory was registered and held no replica yet; null until
  *     then
+ * @param secured whether a broker with security has ever opened the directory
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record DirectoryMetadata(
@@ -25,7 +26,8 @@ record DirectoryMetadata(
         @JsonProperty(value = "clusterName", required = true) String clusterName,
         @JsonProperty(value = "configuredVoters", required = true) Set<Integer> configuredVoters,
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
-        @JsonProperty("registeredAt") @Nullable Long registeredAt) {
+        @JsonProperty("registeredAt") @Nullable Long registeredAt,
+        @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured) {
     static final int FORMAT_VERSION = 3;
 
     DirectoryMetadata {
@@ -34,20 +36,33 @@ record DirectoryMetadata(
 
     static DirectoryMetadata initial(int brokerId, String clusterName, Set<Integer> configuredVoters) {
         return new DirectoryMetadata(
-                FORMAT_VERSION, brokerId, UUID.randomUUID().toString(), clusterName, configuredVoters, null, null);
+                FORMAT_VERSION,
+                brokerId,
+                UUID.randomUUID().toString(),
+                clusterName,
+                configuredVoters,
+                null,
+                null,
+                false);
     }
 
     DirectoryMetadata withConfiguredVoters(Set<Integer> voters) {
-        return new DirectoryMetadata(formatVersion, brokerId, directoryId, clusterName, voters, cluster, registeredAt);
+        return new DirectoryMetadata(
+                formatVersion, brokerId, directoryId, clusterName, voters, cluster, registeredAt, secured);
     }
 
     DirectoryMetadata withCluster(ClusterRecord record) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, record, registeredAt);
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, record, registeredAt, secured);
     }
 
     DirectoryMetadata registered(long index) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index);
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index, secured);
+    }
+
+    DirectoryMetadata asSecured() {
+        return new DirectoryMetadata(
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, registeredAt, true);
     }
 }

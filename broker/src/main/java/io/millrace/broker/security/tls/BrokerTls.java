@@ -189,7 +189,8 @@ public final class BrokerTls implements AutoCloseable {
             }
             reloadFailure = Optional.empty();
         } catch (IOException | RuntimeException e) { // an exception would also end the periodic reloads
-            Optional<String> failure = Optional.of(e instanceof IOException ? String.valueOf(e.getMessage()) : e.toString());
+            Optional<String> failure =
+                    Optional.of(e instanceof IOException ? String.valueOf(e.getMessage()) : e.toString());
             if (!failure.equals(reloadFailure)) {
                 LOG.warn("Cannot reload the TLS files, so the previous ones stay in use: {}", failure.get());
             }

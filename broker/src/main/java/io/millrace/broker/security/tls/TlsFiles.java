@@ -27,7 +27,9 @@ record TlsFiles(
         return new TlsFiles(
                 identity,
                 brokers,
-                settings.clientCa().isPresent() ? authorities(settings.clientCa().get(), "client-ca") : brokers);
+                settings.clientCa().isPresent()
+                        ? authorities(settings.clientCa().get(), "client-ca")
+                        : brokers);
     }
 
     private static List<X509Certificate> authorities(Path file, String setting) throws IOException {
