@@ -102,6 +102,10 @@ final class ControllerDecisions {
             QuorumPlanner planner = quorumPlanner(metadata, live);
             return set.voter() ? planner.add(set.brokerId()) : planner.remove(set.brokerId());
         }
+        if (request instanceof ControllerCommand.ChangeSecurity security) {
+            // Always proposed: a deposed controller with stale metadata must not confirm that a right is revoked.
+            return new Submit(new MetadataCommand.ChangeSecurity(metadata.controllerEpoch(), security.id(), security.change()));
+        }
         throw new IllegalStateException("Unhandled request: " + request);
     }
 
@@ -380,6 +384,9 @@ final class ControllerDecisions {
         if (result instanceof MetadataResult.BrokerIdTaken taken) {
             return new ControllerReply.BrokerIdTaken(
                     taken.brokerId(), taken.address().toString());
+        }
+        if (result instanceof MetadataResult.SecurityChangeRejected rejected) {
+            return new ControllerReply.SecurityChangeRejected(rejected.reason());
         }
         if (result instanceof MetadataResult.Invalid invalid) {
             return new ControllerReply.InvalidRequest(invalid.problem());

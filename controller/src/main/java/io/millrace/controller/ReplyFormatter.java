@@ -48,6 +48,8 @@ final class ReplyFormatter {
             return r.problem();
         } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
             return r.problem();
+        } else if (reply instanceof ControllerReply.SecurityChangeRejected r) {
+            return r.reason().text();
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
             return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId()
                     + ": " + r.reason().text();

@@ -38,6 +38,7 @@ class PurityTest {
                     "java.util",
                     "java.util.function",
                     "java.util.stream",
+                    "com.fasterxml.jackson.annotation", // the type names of security changes
                     "org.jspecify..",
                     "com.google.errorprone.annotations..");
 

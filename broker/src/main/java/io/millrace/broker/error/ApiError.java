@@ -231,6 +231,9 @@ public sealed interface ApiError {
 
     record LastSuperUser(String user) implements ApiError {}
 
+    /** The caller may change users, but not a super user. */
+    record SuperUserRequired() implements ApiError {}
+
     record InternalServerError(String incident) implements ApiError {}
 
     default ApiException asException() {

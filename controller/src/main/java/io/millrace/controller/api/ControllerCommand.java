@@ -1,5 +1,7 @@
 package io.millrace.controller.api;
 
+import io.millrace.controller.metadata.SecurityChange;
+import java.util.UUID;
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.BrokerLoad;
@@ -265,6 +267,16 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             reset = List.copyOf(reset);
         }
     }
+
+    /**
+     * Changes users, ACL rules or quotas. Replies: {@link ControllerReply.Changed},
+     * {@link ControllerReply.SecurityChangeRejected}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param id the same for all attempts of a request, which makes retrying safe
+     */
+    @SerialName("controller.change-security")
+    record ChangeSecurity(UUID id, SecurityChange change, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
     /**
      * Reports reassignments that the leaders on a broker have completed. Replies: {@link ControllerReply.Changed},

@@ -1,5 +1,6 @@
 package io.millrace.controller.api;
 
+import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -206,6 +207,9 @@ public sealed interface ControllerReply extends JacksonSerializable {
     /** The voter change is not possible or not safe now. */
     @SerialName("controller-reply.voter-change-rejected")
     record VoterChangeRejected(String problem) implements ControllerReply {}
+
+    @SerialName("controller-reply.security-change-rejected")
+    record SecurityChangeRejected(SecurityRejection reason) implements ControllerReply {}
 
     @SerialName("controller-reply.wrong-cluster")
     record WrongCluster(String expected, String actual) implements ControllerReply {}

@@ -92,6 +92,9 @@ public final class DecisionLog {
         if (request instanceof ControllerCommand.SetVoter set) {
             return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
         }
+        if (request instanceof ControllerCommand.ChangeSecurity security) {
+            return security.change().describe();
+        }
         throw new IllegalStateException("Unhandled request: " + request);
     }
 

@@ -183,6 +183,9 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.SetVoters set) {
             return advanced.setVoters(set);
         }
+        if (command instanceof MetadataCommand.ChangeSecurity change) {
+            return SecurityRules.apply(advanced, change);
+        }
         throw new IllegalStateException("Unhandled command: " + command);
     }
 

@@ -153,4 +153,11 @@ public sealed interface MetadataCommand {
             excluded = Collections.unmodifiableNavigableSet(new TreeSet<>(excluded));
         }
     }
+
+    /**
+     * Changes users, ACL rules or quotas.
+     *
+     * @param id the same for all attempts of a request; a repeated change succeeds without being applied again
+     */
+    record ChangeSecurity(long epoch, UUID id, SecurityChange change) implements MetadataCommand {}
 }

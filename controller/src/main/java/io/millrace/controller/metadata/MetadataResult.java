@@ -55,6 +55,9 @@ public sealed interface MetadataResult {
      */
     record BrokerIdTaken(int brokerId, Endpoint address) implements MetadataResult {}
 
+    /** Rejected: a rule about users, ACL rules or quotas forbids the change. */
+    record SecurityChangeRejected(SecurityRejection reason) implements MetadataResult {}
+
     /** Rejected: the command is invalid. A correct controller never proposes such a command. */
     record Invalid(String problem) implements MetadataResult {}
 }

@@ -1,5 +1,7 @@
 package io.millrace.controller.metadata;
 
+import java.util.List;
+import java.util.UUID;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -17,12 +19,22 @@ import java.util.TreeSet;
  * @param users the users that have a password, by name
  * @param quotas the quotas by principal; {@link Principal#ANY_USER} has the default quota
  * @param initialized whether the initial users have been created, which happens once per cluster
+ * @param recentChanges the ids of the latest changes, oldest first, so that a retried change is applied only once
  */
 public record SecurityMetadata(
         NavigableMap<String, User> users,
         NavigableSet<Acl> acls,
         NavigableMap<Principal, Quota> quotas,
-        boolean initialized) {
+        boolean initialized,
+        List<UUID> recentChanges) {
+
+    /**
+     * The limit on users, on ACL rules and on quotas. It keeps them within a snapshot even with the longest names. All
+     * replicas must agree on it.
+     */
+    public static final int ENTRIES_MAX = 10_000;
+
+    static final int RECENT_CHANGES_MAX = 1_000;
 
     public static final SecurityMetadata EMPTY =
             new SecurityMetadata(new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), false);
@@ -31,6 +43,12 @@ public record SecurityMetadata(
         users = Collections.unmodifiableNavigableMap(new TreeMap<>(users));
         acls = Collections.unmodifiableNavigableSet(new TreeSet<>(acls));
         quotas = Collections.unmodifiableNavigableMap(new TreeMap<>(quotas));
+        recentChanges = List.copyOf(recentChanges);
+    }
+
+    /** Creates security metadata without recent changes. */
+    public SecurityMetadata(NavigableMap<String, User> users, NavigableSet<Acl> acls, NavigableMap<Principal, Quota> quotas, boolean initialized) {
+        this(users, acls, quotas, initialized, List.of());
     }
 
     public Optional<User> user(String name) {

@@ -1,6 +1,6 @@
 /**
- * The cluster metadata (brokers, topics and the controller) as a replicated state machine. The code is pure, which an
- * ArchUnit test enforces.
+ * The cluster metadata (brokers, topics, security and the controller) as a replicated state machine. The code is pure,
+ * which an ArchUnit test enforces.
  *
  * <pre>
  * (index, MetadataCommand) ──▶ ClusterMetadata.apply ──▶ next ClusterMetadata + MetadataResult

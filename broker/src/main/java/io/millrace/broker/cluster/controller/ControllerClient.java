@@ -1,5 +1,8 @@
 package io.millrace.broker.cluster.controller;
 
+import io.millrace.controller.metadata.SecurityChange;
+import io.millrace.controller.metadata.SecurityRejection;
+import java.util.UUID;
 import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -201,6 +204,34 @@ public final class ControllerClient {
                                 new ControllerCommand.AlterBrokerSettings(brokerId, settings, reset, millis, replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
+    }
+
+    /**
+     * Changes users, ACL rules or quotas. Completes once the change is committed, or fails with an
+     * {@link ApiException}. The metadata recognizes a retry by its id, so a rejection is never caused by an earlier
+     * attempt.
+     *
+     * @param user the name of the user for an error; empty if the change does not concern a single user
+     */
+    public CompletionStage<Void> changeSecurity(SecurityChange change, String user, Duration timeout) {
+        UUID id = UUID.randomUUID();
+        return ask(NO_TOPIC, timeout, (millis, replyTo) -> new ControllerCommand.ChangeSecurity(id, change, millis, replyTo))
+                .thenAccept(reply -> {
+                    if (reply instanceof ControllerReply.SecurityChangeRejected rejected) {
+                        throw securityError(rejected.reason(), user).asException();
+                    }
+                    expect(ControllerReply.Changed.class, NO_TOPIC, reply);
+                });
+    }
+
+    private static ApiError securityError(SecurityRejection reason, String user) {
+        return switch (reason) {
+            case UNKNOWN_USER -> new ApiError.UnknownUser(user);
+            case USER_EXISTS -> new ApiError.UserAlreadyExists(user);
+            case LAST_SUPER_USER -> new ApiError.LastSuperUser(user);
+            case SUPER_USER_REQUIRED -> new ApiError.SuperUserRequired();
+            case TOO_MANY_USERS, TOO_MANY_ACLS, TOO_MANY_QUOTAS -> new ApiError.InvalidRequest("request", reason.text());
+        };
     }
 
     /** Returns the controller's current state, or fails with an {@link ApiException}. */

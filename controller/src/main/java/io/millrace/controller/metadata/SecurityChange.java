@@ -1,0 +1,126 @@
+package io.millrace.controller.metadata;
+
+import com.fasterxml.jackson.annotation.JsonSubTypes;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import io.millrace.protocol.security.ScramCredential;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A change to the {@link SecurityMetadata}. It travels unchanged from the broker that serves the request into the
+ * metadata log, so its type names and components must never change. It holds password hashes, but never a password.
+ */
+@JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
+@JsonSubTypes({
+    @JsonSubTypes.Type(value = SecurityChange.CreateInitialUsers.class, name = "create-initial-users"),
+    @JsonSubTypes.Type(value = SecurityChange.CreateUser.class, name = "create-user"),
+    @JsonSubTypes.Type(value = SecurityChange.AlterUser.class, name = "alter-user"),
+    @JsonSubTypes.Type(value = SecurityChange.DeleteUser.class, name = "delete-user"),
+    @JsonSubTypes.Type(value = SecurityChange.CreateAcls.class, name = "create-acls"),
+    @JsonSubTypes.Type(value = SecurityChange.DeleteAcls.class, name = "delete-acls"),
+    @JsonSubTypes.Type(value = SecurityChange.AlterQuota.class, name = "alter-quota")
+})
+public sealed interface SecurityChange {
+
+    /** Returns a short description without secrets, for the controller's log. */
+    String describe();
+
+    /**
+     * The caller of a change to a user. Whether it has the super user flag is looked up when the change is applied, so
+     * a caller that was demoted in the meantime is rejected.
+     *
+     * @param configuredSuperUsers the setting {@code security.super-users} of the broker that serves the request
+     */
+    record Requester(Principal principal, List<Principal> configuredSuperUsers) {
+        public Requester {
+            configuredSuperUsers = configuredSuperUsers.stream().sorted().toList();
+        }
+    }
+
+    /** Creates those of the users that do not exist. Only the first such change in a cluster has an effect. */
+    record CreateInitialUsers(List<User> users) implements SecurityChange {
+        public CreateInitialUsers {
+            users = List.copyOf(users);
+        }
+
+        @Override
+        public String describe() {
+            return "create the initial users " + users.stream().map(User::name).toList();
+        }
+    }
+
+    record CreateUser(Requester requester, User user) implements SecurityChange {
+        @Override
+        public String describe() {
+            return "create user " + user.name();
+        }
+    }
+
+    /**
+     * Changes a user.
+     *
+     * @param superUser the new status; empty to keep it
+     * @param credentials the hashes of the new password; empty to keep the password
+     */
+    record AlterUser(Requester requester, String name, Optional<Boolean> superUser, List<ScramCredential> credentials)
+            implements SecurityChange {
+        public AlterUser {
+            credentials = List.copyOf(credentials);
+        }
+
+        /** Returns the user after this change. */
+        public User applyTo(User user) {
+            boolean flag = superUser.orElse(user.superUser());
+            return credentials.isEmpty() ? new User(name, flag, user.credentials()) : User.of(name, flag, credentials);
+        }
+
+        @Override
+        public String describe() {
+            return "alter user " + name;
+        }
+    }
+
+    record DeleteUser(Requester requester, String name) implements SecurityChange {
+        @Override
+        public String describe() {
+            return "delete user " + name;
+        }
+    }
+
+    record CreateAcls(List<Acl> acls) implements SecurityChange {
+        public CreateAcls {
+            acls = List.copyOf(acls);
+        }
+
+        @Override
+        public String describe() {
+            return "create " + acls.size() + " ACL rules";
+        }
+    }
+
+    record DeleteAcls(List<Acl> acls) implements SecurityChange {
+        public DeleteAcls {
+            acls = List.copyOf(acls);
+        }
+
+        @Override
+        public String describe() {
+            return "delete " + acls.size() + " ACL rules";
+        }
+    }
+
+    /**
+     * Changes a quota. A quota without limits is removed.
+     *
+     * @param limits the argument of {@link Quota#alteredBy}
+     */
+    record AlterQuota(Principal principal, Quota limits) implements SecurityChange {
+        @Override
+        public String describe() {
+            return "alter the quota of " + principal;
+        }
+    }
+}

@@ -1,0 +1,139 @@
+package io.millrace.controller.metadata;
+
+import io.millrace.controller.metadata.SecurityChange.Requester;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+
+/**
+ * The part of the state machine that applies a {@link SecurityChange}. The rules about super users are checked here, in
+ * log order, so concurrent requests cannot bypass them.
+ */
+final class SecurityRules {
+    private SecurityRules() {}
+
+    static Applied apply(ClusterMetadata metadata, MetadataCommand.ChangeSecurity command) {
+        SecurityMetadata before = metadata.security();
+        if (before.recentChanges().contains(command.id())) {
+            return new Applied(metadata, new MetadataResult.Changed(0));
+        }
+        Optional<SecurityRejection> rejection = checkUserChange(before, command.change());
+        SecurityMetadata after = rejection.isPresent() ? before : changed(before, command.change(), command.id());
+        rejection = rejection.or(() -> checkLimits(after));
+        if (rejection.isPresent()) {
+            return new Applied(metadata, new MetadataResult.SecurityChangeRejected(rejection.get()));
+        }
+        return hasSameContent(before, after)
+                ? new Applied(metadata, new MetadataResult.Changed(0))
+                : new Applied(metadata.withSecurity(after), new MetadataResult.Changed(1));
+    }
+
+    private static Optional<SecurityRejection> checkUserChange(SecurityMetadata state, SecurityChange change) {
+        if (change instanceof SecurityChange.CreateUser create) {
+            User user = create.user();
+            return state.users().containsKey(user.name())
+                    ? Optional.of(SecurityRejection.USER_EXISTS)
+                    : checkRequester(state, create.requester(), user.principal(), user.superUser());
+        } else if (change instanceof SecurityChange.AlterUser alter) {
+            return checkExistingUser(state, alter.requester(), alter.name(), alter.superUser());
+        } else if (change instanceof SecurityChange.DeleteUser delete) {
+            return checkExistingUser(state, delete.requester(), delete.name(), Optional.of(false));
+        }
+        return Optional.empty();
+    }
+
+    /** @param superUserAfter the status after the change; empty if it stays the same */
+    private static Optional<SecurityRejection> checkExistingUser(
+            SecurityMetadata state, Requester requester, String name, Optional<Boolean> superUserAfter) {
+        User user = state.users().get(name);
+        if (user == null) {
+            return Optional.of(SecurityRejection.UNKNOWN_USER);
+        }
+        boolean flagAfter = superUserAfter.orElse(user.superUser());
+        boolean removesLast = user.superUser() && !flagAfter && !hasOtherSuperUser(state, requester, user);
+        return checkRequester(state, requester, user.principal(), flagAfter)
+                .or(() -> removesLast ? Optional.of(SecurityRejection.LAST_SUPER_USER) : Optional.empty());
+    }
+
+    /** Also protects the names of configured super users, because a password for such a name grants its rights. */
+    private static Optional<SecurityRejection> checkRequester(
+            SecurityMetadata state, Requester requester, Principal target, boolean flagAfter) {
+        boolean concernsSuperUser = flagAfter || isSuperUser(state, requester, target);
+        return concernsSuperUser && !isSuperUser(state, requester, requester.principal())
+                ? Optional.of(SecurityRejection.SUPER_USER_REQUIRED)
+                : Optional.empty();
+    }
+
+    private static boolean isSuperUser(SecurityMetadata state, Requester requester, Principal principal) {
+        return state.isSuperUser(principal) || requester.configuredSuperUsers().contains(principal);
+    }
+
+    /** A configured super user counts only if it is the requester, which proves that it can authenticate. */
+    private static boolean hasOtherSuperUser(SecurityMetadata state, Requester requester, User user) {
+        return (isSuperUser(state, requester, requester.principal())
+                        && !requester.principal().equals(user.principal()))
+                || state.users().values().stream()
+                        .anyMatch(other -> other.superUser() && !other.name().equals(user.name()));
+    }
+
+    private static SecurityMetadata changed(SecurityMetadata before, SecurityChange change, UUID id) {
+        NavigableMap<String, User> users = new TreeMap<>(before.users());
+        NavigableSet<Acl> acls = new TreeSet<>(before.acls());
+        NavigableMap<Principal, Quota> quotas = new TreeMap<>(before.quotas());
+        boolean initialized = before.initialized();
+        if (change instanceof SecurityChange.CreateInitialUsers initial) {
+            if (!initialized) {
+                initial.users().forEach(user -> users.putIfAbsent(user.name(), user));
+            }
+            initialized = true;
+        } else if (change instanceof SecurityChange.CreateUser create) {
+            users.put(create.user().name(), create.user());
+        } else if (change instanceof SecurityChange.AlterUser alter) {
+            users.computeIfPresent(alter.name(), (name, user) -> alter.applyTo(user));
+        } else if (change instanceof SecurityChange.DeleteUser delete) {
+            users.remove(delete.name());
+        } else if (change instanceof SecurityChange.CreateAcls create) {
+            acls.addAll(create.acls());
+        } else if (change instanceof SecurityChange.DeleteAcls delete) {
+            delete.acls().forEach(acls::remove);
+        } else if (change instanceof SecurityChange.AlterQuota alter) {
+            Quota quota = quotas.getOrDefault(alter.principal(), Quota.NONE).alteredBy(alter.limits());
+            quotas.put(alter.principal(), quota);
+            quotas.remove(alter.principal(), Quota.NONE);
+        } else {
+            throw new IllegalStateException("Unhandled change: " + change);
+        }
+        List<UUID> recent = new ArrayList<>(before.recentChanges());
+        recent.add(id);
+        if (recent.size() > SecurityMetadata.RECENT_CHANGES_MAX) {
+            recent.remove(0);
+        }
+        return new SecurityMetadata(users, acls, quotas, initialized, recent);
+    }
+
+    private static Optional<SecurityRejection> checkLimits(SecurityMetadata state) {
+        if (state.users().size() > SecurityMetadata.ENTRIES_MAX) {
+            return Optional.of(SecurityRejection.TOO_MANY_USERS);
+        } else if (state.acls().size() > SecurityMetadata.ENTRIES_MAX) {
+            return Optional.of(SecurityRejection.TOO_MANY_ACLS);
+        } else if (state.quotas().size() > SecurityMetadata.ENTRIES_MAX) {
+            return Optional.of(SecurityRejection.TOO_MANY_QUOTAS);
+        }
+        return Optional.empty();
+    }
+
+    private static boolean hasSameContent(SecurityMetadata before, SecurityMetadata after) {
+        return before.initialized() == after.initialized()
+                && before.users().equals(after.users())
+                && before.acls().equals(after.acls())
+                && before.quotas().equals(after.quotas());
+    }
+}
