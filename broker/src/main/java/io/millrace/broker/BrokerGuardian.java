@@ -18,6 +18,7 @@ import akka.cluster.typed.Subscribe;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.cluster.ClusterFormation;
 import io.millrace.broker.cluster.ClusterRemoval;
+import io.millrace.broker.cluster.controller.InitialUsers;
 import io.millrace.broker.cluster.controller.Registrar;
 import io.millrace.broker.cluster.controller.RegistrationTracker;
 import io.millrace.broker.config.BrokerSettings;
@@ -88,6 +89,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private final SharedState shared;
     private final CoreServices core;
     private final RegistrationTracker registration;
+    private final InitialUsers initialUsers;
     private final LeaderEvacuator evacuator;
 
     static Behavior<Command> create(BrokerResources resources) {
@@ -114,6 +116,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 resources.dataDirectory(),
                 core.controller(),
                 context.messageAdapter(Registrar.Outcome.class, RegistrationEnded::new));
+        this.initialUsers =
+                new InitialUsers(system, core.controller(), shared.metadata()::current, settings.security());
         this.evacuator = new LeaderEvacuator(
                 system,
                 settings.brokerId(),
@@ -261,7 +265,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
         if (state.caughtUp()) {
-            readiness.markMet(Readiness.Condition.METADATA);
+            // Without the initial users, the broker would reject their passwords as wrong.
+            if (!initialUsers.isPending(metadata)) {
+                readiness.markMet(Readiness.Condition.METADATA);
+            }
             resources.metrics().retainTopics(metadata.topics().keySet());
             registration.registerIfOutdated(metadata);
             evacuator.evacuateIfDrainStarted(metadata);
@@ -291,6 +298,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 return refuseToRun(String.valueOf(e.getMessage()));
             }
             readiness.markMet(Readiness.Condition.REGISTERED);
+            initialUsers.create();
             core.startReplicaManager();
             // A setting may have changed during the registration. If the local metadata is still behind, its next
             // change triggers the same check.

@@ -109,7 +109,8 @@ class ManagementTest extends SingleBrokerTestBase {
             }
             HttpResponse<String> response = broker.http(path);
             openApi.check(page, response);
-            assertThat(response.statusCode()).as(page).isEqualTo(200);
+            boolean needsSecurity = path.equals("/api/v1/users") || path.equals("/api/v1/acls");
+            assertThat(response.statusCode()).as(page).isEqualTo(needsSecurity ? 409 : 200);
         }
     }
 

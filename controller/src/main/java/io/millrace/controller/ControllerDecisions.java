@@ -104,7 +104,8 @@ final class ControllerDecisions {
         }
         if (request instanceof ControllerCommand.ChangeSecurity security) {
             // Always proposed: a deposed controller with stale metadata must not confirm that a right is revoked.
-            return new Submit(new MetadataCommand.ChangeSecurity(metadata.controllerEpoch(), security.id(), security.change()));
+            return new Submit(
+                    new MetadataCommand.ChangeSecurity(metadata.controllerEpoch(), security.id(), security.change()));
         }
         throw new IllegalStateException("Unhandled request: " + request);
     }

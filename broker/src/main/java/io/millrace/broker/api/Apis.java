@@ -16,6 +16,7 @@ import io.millrace.broker.api.produce.ProduceValidator;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.api.security.SecurityApi;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
@@ -50,6 +51,7 @@ public record Apis(
         AdminApi admin,
         ClusterApi cluster,
         InspectionApi inspection,
+        SecurityApi security,
         AccessControl access,
         ExceptionMapper errors,
         ResponseMemoryPool responseMemory,
@@ -155,6 +157,12 @@ public record Apis(
                         backend.health(),
                         backend.metrics(),
                         live));
+        SecurityApi security = new SecurityApi(
+                access,
+                () -> backend.topics().metadata().security(),
+                backend.controllerClient(),
+                timeouts,
+                settings.security());
         return new Apis(
                 produce,
                 fetch,
@@ -163,6 +171,7 @@ public record Apis(
                 admin,
                 cluster,
                 inspection,
+                security,
                 access,
                 errors,
                 backend.responseMemory(),

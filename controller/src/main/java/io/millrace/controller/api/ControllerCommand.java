@@ -1,7 +1,5 @@
 package io.millrace.controller.api;
 
-import io.millrace.controller.metadata.SecurityChange;
-import java.util.UUID;
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.BrokerLoad;
@@ -9,12 +7,14 @@ import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.UUID;
 
 /**
  * A request from any broker to the {@link Controller}. Each gets one {@link ControllerReply} within
@@ -276,7 +276,8 @@ public sealed interface ControllerCommand extends JacksonSerializable {
      * @param id the same for all attempts of a request, which makes retrying safe
      */
     @SerialName("controller.change-security")
-    record ChangeSecurity(UUID id, SecurityChange change, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
+    record ChangeSecurity(UUID id, SecurityChange change, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
 
     /**
      * Reports reassignments that the leaders on a broker have completed. Replies: {@link ControllerReply.Changed},

@@ -1,8 +1,8 @@
 package io.millrace.controller.api;
 
-import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.Controller;
 import io.millrace.controller.balance.LeaderMove;
+import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;

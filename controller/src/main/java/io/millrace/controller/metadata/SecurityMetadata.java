@@ -1,16 +1,16 @@
 package io.millrace.controller.metadata;
 
-import java.util.List;
-import java.util.UUID;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import java.util.Collections;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 
 /**
  * The users, ACL rules and quotas of the cluster. {@link ClusterMetadata} keeps the same instance until one of them
@@ -47,7 +47,11 @@ public record SecurityMetadata(
     }
 
     /** Creates security metadata without recent changes. */
-    public SecurityMetadata(NavigableMap<String, User> users, NavigableSet<Acl> acls, NavigableMap<Principal, Quota> quotas, boolean initialized) {
+    public SecurityMetadata(
+            NavigableMap<String, User> users,
+            NavigableSet<Acl> acls,
+            NavigableMap<Principal, Quota> quotas,
+            boolean initialized) {
         this(users, acls, quotas, initialized, List.of());
     }
 

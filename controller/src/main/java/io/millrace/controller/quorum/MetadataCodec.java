@@ -52,7 +52,7 @@ public final class MetadataCodec {
             Map.entry("set-broker-settings", MetadataCommand.SetBrokerSettings.class),
             Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
-Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
+            Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
 
     private static final Map<Class<? extends MetadataCommand>, String> NAMES =
             TYPES.entrySet().stream().collect(Collectors.toUnmodifiableMap(Map.Entry::getValue, Map.Entry::getKey));

@@ -39,6 +39,9 @@ public sealed interface ProposalOutcome extends JacksonSerializable {
                         @JsonSubTypes.Type(value = MetadataResult.UnknownTopic.class, name = "unknown-topic"),
                         @JsonSubTypes.Type(value = MetadataResult.WrongCluster.class, name = "wrong-cluster"),
                         @JsonSubTypes.Type(value = MetadataResult.BrokerIdTaken.class, name = "broker-id-taken"),
+                        @JsonSubTypes.Type(
+                                value = MetadataResult.SecurityChangeRejected.class,
+                                name = "security-change-rejected"),
                         @JsonSubTypes.Type(value = MetadataResult.Invalid.class, name = "invalid"),
                     })
                     MetadataResult result)

@@ -444,8 +444,13 @@ public final class ErrorDescriptions {
                             "user '" + escape(f.user()) + "' already exists")
                     .with("user", escape(f.user()));
         } else if (apiError instanceof ApiError.SuperUserRequired) {
-            return description(Code.PERMISSION_DENIED, ErrorReason.NOT_AUTHORIZED, "only a super user may create, alter or delete a super user")
-                    .with("operation", "ALTER").with("resource_type", "CLUSTER").with("resource", "");
+            return description(
+                            Code.PERMISSION_DENIED,
+                            ErrorReason.NOT_AUTHORIZED,
+                            "only a super user may create, alter or delete a super user")
+                    .with("operation", "ALTER")
+                    .with("resource_type", "CLUSTER")
+                    .with("resource", "");
         } else if (apiError instanceof ApiError.LastSuperUser f) {
             return description(
                             Code.FAILED_PRECONDITION,

@@ -1,8 +1,5 @@
 package io.millrace.broker.cluster.controller;
 
-import io.millrace.controller.metadata.SecurityChange;
-import io.millrace.controller.metadata.SecurityRejection;
-import java.util.UUID;
 import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -12,11 +9,14 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.BrokerState;
+import io.millrace.controller.metadata.SecurityChange;
+import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
@@ -215,7 +215,10 @@ public final class ControllerClient {
      */
     public CompletionStage<Void> changeSecurity(SecurityChange change, String user, Duration timeout) {
         UUID id = UUID.randomUUID();
-        return ask(NO_TOPIC, timeout, (millis, replyTo) -> new ControllerCommand.ChangeSecurity(id, change, millis, replyTo))
+        return ask(
+                        NO_TOPIC,
+                        timeout,
+                        (millis, replyTo) -> new ControllerCommand.ChangeSecurity(id, change, millis, replyTo))
                 .thenAccept(reply -> {
                     if (reply instanceof ControllerReply.SecurityChangeRejected rejected) {
                         throw securityError(rejected.reason(), user).asException();
@@ -230,7 +233,8 @@ public final class ControllerClient {
             case USER_EXISTS -> new ApiError.UserAlreadyExists(user);
             case LAST_SUPER_USER -> new ApiError.LastSuperUser(user);
             case SUPER_USER_REQUIRED -> new ApiError.SuperUserRequired();
-            case TOO_MANY_USERS, TOO_MANY_ACLS, TOO_MANY_QUOTAS -> new ApiError.InvalidRequest("request", reason.text());
+            case TOO_MANY_USERS, TOO_MANY_ACLS, TOO_MANY_QUOTAS ->
+                new ApiError.InvalidRequest("request", reason.text());
         };
     }
 

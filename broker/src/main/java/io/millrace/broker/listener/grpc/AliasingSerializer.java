@@ -12,6 +12,7 @@ import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.MessageService;
+import io.millrace.protocol.v1.SecurityService;
 import java.lang.reflect.Field;
 import java.lang.reflect.ParameterizedType;
 import java.nio.ByteBuffer;
@@ -38,7 +39,8 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
                         MessageService.Serializers.class,
                         ClusterService.Serializers.class,
                         AdminService.Serializers.class,
-                        GroupService.Serializers.class)
+                        GroupService.Serializers.class,
+                        SecurityService.Serializers.class)
                 .flatMap(serializers -> Stream.of(serializers.getFields()))
                 .filter(field -> field.getName().endsWith("RequestSerializer"))
                 .forEach(AliasingSerializer::install);

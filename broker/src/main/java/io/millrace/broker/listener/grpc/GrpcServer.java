@@ -24,6 +24,8 @@ import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.SecurityService;
+import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import io.netty.util.concurrent.DefaultThreadFactory;
@@ -69,7 +71,13 @@ public final class GrpcServer implements ClientProtocol {
                 apis, accounts, live.get().clientListener().inFlightRequestsMax());
         this.consume = apis.consume();
         this.health = new HealthGrpcService(
-                ready, Set.of(MessageService.name, ClusterService.name, AdminService.name, GroupService.name));
+                ready,
+                Set.of(
+                        MessageService.name,
+                        ClusterService.name,
+                        AdminService.name,
+                        GroupService.name,
+                        SecurityService.name));
 
         List<GrpcMethod> methods = new ArrayList<>();
         methods.addAll(methodsOf(
@@ -84,6 +92,10 @@ public final class GrpcServer implements ClientProtocol {
                 GroupService.description,
                 GroupServicePowerApiHandlerFactory.create(
                         new GroupGrpcService(apis.groups(), consume, accounts), errors, system)));
+        methods.addAll(methodsOf(
+                SecurityService.description,
+                SecurityServicePowerApiHandlerFactory.create(
+                        new SecurityGrpcService(apis.security()), errors, system)));
         methods.addAll(health.methods(errors, system));
         methods.addAll(ReflectionGrpcService.methods(
                 List.of(
@@ -91,6 +103,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(ClusterService.description),
                         descriptorOf(AdminService.description),
                         descriptorOf(GroupService.description),
+                        descriptorOf(SecurityService.description),
                         HealthGrpcService.SERVICE),
                 errors,
                 system));

@@ -5,12 +5,20 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.security.SecurityApi;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.AlterUserRequest;
 import io.millrace.protocol.v1.ChangeVoterRequest;
+import io.millrace.protocol.v1.CheckAclRequest;
+import io.millrace.protocol.v1.CreateAclsRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.CreateUserRequest;
+import io.millrace.protocol.v1.DeleteAclsRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.protocol.v1.DeleteUserRequest;
 import io.millrace.protocol.v1.DrainBrokerRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
@@ -41,6 +49,7 @@ final class JsonActions {
     static JsonActions create(Apis apis) {
         AdminApi admin = apis.admin();
         GroupApi groups = apis.groups();
+        SecurityApi security = apis.security();
         JsonActions actions = new JsonActions();
         actions.add("create-topic", CreateTopicRequest.getDefaultInstance(), admin::createTopic);
         actions.add("alter-topic", AlterTopicRequest.getDefaultInstance(), admin::alterTopic);
@@ -57,6 +66,13 @@ final class JsonActions {
         actions.add("alter-broker-config", AlterBrokerConfigRequest.getDefaultInstance(), admin::alterBrokerConfig);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
+        actions.add("create-user", CreateUserRequest.getDefaultInstance(), security::createUser);
+        actions.add("alter-user", AlterUserRequest.getDefaultInstance(), security::alterUser);
+        actions.add("delete-user", DeleteUserRequest.getDefaultInstance(), security::deleteUser);
+        actions.add("create-acls", CreateAclsRequest.getDefaultInstance(), security::createAcls);
+        actions.add("delete-acls", DeleteAclsRequest.getDefaultInstance(), security::deleteAcls);
+        actions.add("check-acl", CheckAclRequest.getDefaultInstance(), security::checkAcl);
+        actions.add("alter-quota", AlterQuotaRequest.getDefaultInstance(), security::alterQuota);
         return actions;
     }
 

@@ -9,6 +9,7 @@ import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.partition.net.ClientText;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,8 +36,27 @@ final class ProtoJson {
      *
      * @throws ApiException INVALID_REQUEST if the JSON is malformed, exceeds a limit or does not match the message
      */
-    @SuppressWarnings("unchecked") // A message's builder builds the same message type.
     static <Q extends Message> Q parse(Q prototype, String json) {
+        Descriptor type = prototype.getDescriptorForType();
+        if (type.findFieldByName("password") == null) {
+            return parseMessage(prototype, json);
+        }
+        try {
+            return parseMessage(prototype, json);
+        } catch (ApiException e) {
+            // The parsers' errors quote the input, which may be a part of the password.
+            List<String> fields =
+                    type.getFields().stream().map(FieldDescriptor::getJsonName).toList();
+            throw new ApiError.InvalidRequest(
+                            "body",
+                            "must be a JSON object with valid values for the fields " + fields
+                                    + "; details are omitted because the body may contain a password")
+                    .asException();
+        }
+    }
+
+    @SuppressWarnings("unchecked") // A message's builder builds the same message type.
+    private static <Q extends Message> Q parseMessage(Q prototype, String json) {
         // Protobuf's JSON parser has no limits of its own, so it gets only what has passed ours.
         JsonNode tree = Json.read(json, JsonNode.class);
         checkNumbers(prototype.getDescriptorForType(), tree);

@@ -27,6 +27,7 @@ tags:
   - {name: probes, description: Probes and metrics for orchestrators and monitoring systems}
   - {name: cluster, description: "Brokers, topics and groups, as known to this broker"}
   - {name: process, description: The state of this broker's process}
+  - {name: security, description: "SecurityService calls as JSON: users, ACL rules and quotas"}
   - name: changes
     description: "AdminService and GroupService calls as JSON, with the same messages, validation and errors as gRPC"
 paths:
@@ -739,6 +740,209 @@ paths:
                         before: {$ref: "#/components/schemas/MaybeCount"}
                         after: {$ref: "#/components/schemas/Count"}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/identity:
+    get:
+      tags: [security]
+      operationId: getIdentity
+      summary: Get the caller's identity (SecurityService.GetIdentity)
+      description: Requires only authentication.
+      responses:
+        "200":
+          description: The caller's identity
+          content: {application/json: {schema: {$ref: "#/components/schemas/Identity"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/users:
+    get:
+      tags: [security]
+      operationId: listUsers
+      summary: List the users that have a password (SecurityService.ListUsers)
+      description: Requires DESCRIBE on the cluster, and millrace.security.enabled.
+      responses:
+        "200":
+          description: The users, ordered by name
+          content: {application/json: {schema: {$ref: "#/components/schemas/Users"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/acls:
+    get:
+      tags: [security]
+      operationId: listAcls
+      summary: List all ACL rules (SecurityService.ListAcls)
+      description: Requires DESCRIBE on the cluster, and millrace.security.enabled.
+      responses:
+        "200":
+          description: The rules, ordered by resource
+          content: {application/json: {schema: {$ref: "#/components/schemas/Acls"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/quotas:
+    get:
+      tags: [security]
+      operationId: listQuotas
+      summary: List the quotas (SecurityService.ListQuotas)
+      description: Requires DESCRIBE_CONFIGS on the cluster.
+      responses:
+        "200":
+          description: The quotas, with the default quota first
+          content: {application/json: {schema: {$ref: "#/components/schemas/Quotas"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/create-user:
+    post:
+      tags: [security]
+      operationId: createUser
+      summary: Create a user with a password (SecurityService.CreateUser)
+      description: Requires ALTER on the cluster. Only a super user may create a super user.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name, password]
+              additionalProperties: false
+              properties:
+                name: {type: string, pattern: "^[A-Za-z0-9._@-]{1,128}$"}
+                password: {type: string, format: password, minLength: 8, maxLength: 256}
+                superUser: {type: boolean, default: false}
+            example: {name: alice, password: correct horse battery}
+      responses:
+        "200":
+          description: The user was created
+          content: {application/json: {schema: {$ref: "#/components/schemas/ChangedUser"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/alter-user:
+    post:
+      tags: [security]
+      operationId: alterUser
+      summary: Change a user's password or super user status (SecurityService.AlterUser)
+      description: Requires ALTER on the cluster. Only a super user may alter or make a super user.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: {type: string, pattern: "^[A-Za-z0-9._@-]{1,128}$"}
+                password: {type: string, format: password, minLength: 8, maxLength: 256}
+                superUser: {type: boolean}
+            example: {name: alice, superUser: true}
+      responses:
+        "200":
+          description: The user was changed
+          content: {application/json: {schema: {$ref: "#/components/schemas/ChangedUser"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/delete-user:
+    post:
+      tags: [security]
+      operationId: deleteUser
+      summary: Delete a user, but not its ACL rules and quota (SecurityService.DeleteUser)
+      description: Requires ALTER on the cluster. Only a super user may delete a super user.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: {type: string, pattern: "^[A-Za-z0-9._@-]{1,128}$"}
+            example: {name: alice}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/create-acls:
+    post:
+      tags: [security]
+      operationId: createAcls
+      summary: Add ACL rules atomically (SecurityService.CreateAcls)
+      description: Requires ALTER on the cluster. A rule that already exists is not an error.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [acls]
+              additionalProperties: false
+              properties:
+                acls: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/Acl"}}
+            example: {acls: [{principal: "User:alice", operation: READ, resourceType: TOPIC, resourceName: orders}]}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/delete-acls:
+    post:
+      tags: [security]
+      operationId: deleteAcls
+      summary: Remove ACL rules atomically (SecurityService.DeleteAcls)
+      description: Requires ALTER on the cluster. A rule that does not exist is not an error.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [acls]
+              additionalProperties: false
+              properties:
+                acls: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/Acl"}}
+            example: {acls: [{principal: "User:alice", operation: READ, resourceType: TOPIC, resourceName: orders}]}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/check-acl:
+    post:
+      tags: [security]
+      operationId: checkAcl
+      summary: Check an operation, and get the rule that decides it (SecurityService.CheckAcl)
+      description: Changes nothing. Checking another principal requires DESCRIBE on the cluster.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [operation, resourceType]
+              additionalProperties: false
+              properties:
+                principal: {type: string, description: "User:NAME; by default the caller"}
+                host: {type: string, description: "An IP address; by default the caller's"}
+                operation: {$ref: "#/components/schemas/AclOperation"}
+                resourceType: {$ref: "#/components/schemas/AclResourceType"}
+                resourceName: {type: string, description: Empty for the cluster}
+            example: {principal: "User:alice", operation: READ, resourceType: TOPIC, resourceName: orders}
+      responses:
+        "200":
+          description: The decision
+          content: {application/json: {schema: {$ref: "#/components/schemas/AclDecision"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/alter-quota:
+    post:
+      tags: [security]
+      operationId: alterQuota
+      summary: Change the quota of a principal, or the default quota (SecurityService.AlterQuota)
+      description: Requires ALTER_CONFIGS on the cluster. An absent limit keeps its value, and 0 removes a limit.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [principal]
+              additionalProperties: false
+              properties:
+                principal: {type: string, description: "User:NAME, or User:* for the default quota"}
+                produceBytesPerSecond: {$ref: "#/components/schemas/Count"}
+                fetchBytesPerSecond: {$ref: "#/components/schemas/Count"}
+                connections: {$ref: "#/components/schemas/Count"}
+            example: {principal: "User:alice", produceBytesPerSecond: 1048576}
+      responses:
+        "200":
+          description: The quota was changed
+          content: {application/json: {schema: {$ref: "#/components/schemas/ChangedQuota"}}}
+        default: {$ref: "#/components/responses/Error"}
 components:
   parameters:
     topic: {name: topic, in: path, required: true, schema: {type: string}}
@@ -1401,3 +1605,83 @@ components:
           enum: ["OFF", ERROR, WARN, INFO, DEBUG, TRACE, INHERIT]
           description: INHERIT uses the level of the parent logger
       example: {logger: io.millrace.partition, level: DEBUG}
+    Identity:
+      type: object
+      required: [principal, mechanism, superUser]
+      additionalProperties: false
+      properties:
+        principal: {type: string}
+        mechanism: {enum: [password, certificate, token, none]}
+        superUser: {type: boolean}
+    User:
+      type: object
+      required: [name, superUser, mechanisms]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        superUser: {type: boolean}
+        mechanisms: {type: array, items: {enum: [SCRAM-SHA-256, SCRAM-SHA-512]}}
+    Users:
+      type: object
+      required: [users]
+      additionalProperties: false
+      properties:
+        users: {type: array, items: {$ref: "#/components/schemas/User"}}
+    ChangedUser:
+      type: object
+      required: [user]
+      additionalProperties: false
+      properties:
+        user: {$ref: "#/components/schemas/User"}
+    AclOperation:
+      enum: [ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE]
+    AclResourceType: {enum: [TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID]}
+    Acl:
+      type: object
+      required: [principal, operation, resourceType]
+      additionalProperties: false
+      properties:
+        principal: {type: string, description: "User:NAME, or User:* for all authenticated users"}
+        host: {type: string, default: "*", description: "The IP address of the client, or * for all addresses"}
+        operation: {$ref: "#/components/schemas/AclOperation"}
+        permission: {enum: [ALLOW, DENY], default: ALLOW}
+        resourceType: {$ref: "#/components/schemas/AclResourceType"}
+        resourceName: {type: string, description: "A name, a prefix, or * for all names. Empty for the cluster"}
+        patternType: {enum: [LITERAL, PREFIXED], default: LITERAL}
+    Acls:
+      type: object
+      required: [acls]
+      additionalProperties: false
+      properties:
+        acls: {type: array, items: {$ref: "#/components/schemas/Acl"}}
+    AclDecision:
+      type: object
+      required: [allowed, superUser, rule]
+      additionalProperties: false
+      properties:
+        allowed: {type: boolean}
+        superUser: {type: boolean}
+        rule:
+          oneOf: [{$ref: "#/components/schemas/Acl"}, {type: "null"}]
+          description: The rule that decided. It is null for a super user, and if no rule matches
+    Quota:
+      type: object
+      required: [principal, produceBytesPerSecond, fetchBytesPerSecond, connections]
+      additionalProperties: false
+      properties:
+        principal: {type: string}
+        produceBytesPerSecond: {$ref: "#/components/schemas/MaybeCount"}
+        fetchBytesPerSecond: {$ref: "#/components/schemas/MaybeCount"}
+        connections: {$ref: "#/components/schemas/MaybeCount"}
+    Quotas:
+      type: object
+      required: [quotas]
+      additionalProperties: false
+      properties:
+        quotas: {type: array, items: {$ref: "#/components/schemas/Quota"}}
+    ChangedQuota:
+      type: object
+      required: [quota]
+      additionalProperties: false
+      properties:
+        quota: {$ref: "#/components/schemas/Quota"}

@@ -134,7 +134,14 @@ class GrpcErrorsTest {
                         ErrorReason.LAST_SUPER_USER,
                         false,
                         "user"),
-row(new ApiError.SuperUserRequired(), Code.PERMISSION_DENIED, ErrorReason.NOT_AUTHORIZED, false, "operation", "resource_type", "resource"),
+                row(
+                        new ApiError.SuperUserRequired(),
+                        Code.PERMISSION_DENIED,
+                        ErrorReason.NOT_AUTHORIZED,
+                        false,
+                        "operation",
+                        "resource_type",
+                        "resource"),
                 row(new ApiError.EmptyBatch(), Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, false),
                 row(
                         new ApiError.CompressionNotAllowed(Compression.GZIP, CompressionTypes.of("none,lz4")),

@@ -1,0 +1,253 @@
+package io.millrace.broker.api.security;
+
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.config.SecuritySettings;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.AclDecision;
+import io.millrace.controller.metadata.SecurityChange;
+import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.controller.metadata.User;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.AlterQuotaResponse;
+import io.millrace.protocol.v1.AlterUserRequest;
+import io.millrace.protocol.v1.AlterUserResponse;
+import io.millrace.protocol.v1.CheckAclRequest;
+import io.millrace.protocol.v1.CheckAclResponse;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.CreateAclsResponse;
+import io.millrace.protocol.v1.CreateUserRequest;
+import io.millrace.protocol.v1.CreateUserResponse;
+import io.millrace.protocol.v1.DeleteAclsRequest;
+import io.millrace.protocol.v1.DeleteAclsResponse;
+import io.millrace.protocol.v1.DeleteUserRequest;
+import io.millrace.protocol.v1.DeleteUserResponse;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.GetIdentityResponse;
+import io.millrace.protocol.v1.ListAclsRequest;
+import io.millrace.protocol.v1.ListAclsResponse;
+import io.millrace.protocol.v1.ListQuotasRequest;
+import io.millrace.protocol.v1.ListQuotasResponse;
+import io.millrace.protocol.v1.ListUsersRequest;
+import io.millrace.protocol.v1.ListUsersResponse;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * The implementation of {@code SecurityService}. Listings come from this broker's metadata. Changes go to the
+ * controller, and the metadata state machine enforces the rules about super users. Thread-safe.
+ */
+public final class SecurityApi {
+    private final AccessControl access;
+    private final Supplier<SecurityMetadata> metadata;
+    private final ControllerClient controller;
+    private final RequestTimeouts timeouts;
+    private final SecuritySettings settings;
+    private final PasswordHasher hasher = new PasswordHasher();
+
+    /** @param metadata throws BROKER_NOT_READY until this broker has loaded the metadata */
+    public SecurityApi(
+            AccessControl access,
+            Supplier<SecurityMetadata> metadata,
+            ControllerClient controller,
+            RequestTimeouts timeouts,
+            SecuritySettings settings) {
+        this.access = access;
+        this.metadata = metadata;
+        this.controller = controller;
+        this.timeouts = timeouts;
+        this.settings = settings;
+    }
+
+    public CompletionStage<GetIdentityResponse> getIdentity(GetIdentityRequest request, RequestContext context) {
+        context.session().checkValid();
+        return CompletableFuture.completedFuture(GetIdentityResponse.newBuilder()
+                .setPrincipal(context.principal().toString())
+                .setMechanism(context.session().mechanism())
+                .setSuperUser(access.authorizer().isSuperUser(context.principal()))
+                .build());
+    }
+
+    public CompletionStage<CreateUserResponse> createUser(CreateUserRequest request, RequestContext context) {
+        Map<String, ?> details = Map.of("user", request.getName(), "superUser", request.getSuperUser());
+        return changeAccess(context, "create-user", details, () -> {
+            String name = SecurityConversions.userName(request.getName());
+            return hasher.hash(request.getPassword()).thenCompose(credentials -> {
+                User user = User.of(name, request.getSuperUser(), credentials);
+                return submit(new SecurityChange.CreateUser(requester(context), user), name, context)
+                        .thenApply(done -> CreateUserResponse.newBuilder()
+                                .setUser(SecurityConversions.listing(user))
+                                .build());
+            });
+        });
+    }
+
+    public CompletionStage<AlterUserResponse> alterUser(AlterUserRequest request, RequestContext context) {
+        Optional<Boolean> superUser = request.hasSuperUser() ? Optional.of(request.getSuperUser()) : Optional.empty();
+        Map<String, Object> details =
+                new HashMap<>(Map.of("user", request.getName(), "passwordChanged", request.hasPassword()));
+        superUser.ifPresent(flag -> details.put("superUser", flag));
+        return changeAccess(context, "alter-user", details, () -> {
+            String name = SecurityConversions.userName(request.getName());
+            CompletionStage<List<ScramCredential>> hashed = request.hasPassword()
+                    ? hasher.hash(request.getPassword())
+                    : CompletableFuture.completedFuture(List.of());
+            return hashed.thenCompose(credentials -> {
+                var change = new SecurityChange.AlterUser(requester(context), name, superUser, credentials);
+                return submit(change, name, context).thenApply(done -> {
+                    // The local metadata may be stalled, or may already include a later change.
+                    User known = metadata.get().user(name).orElseGet(() -> User.of(name, false, List.of()));
+                    return AlterUserResponse.newBuilder()
+                            .setUser(SecurityConversions.listing(change.applyTo(known)))
+                            .build();
+                });
+            });
+        });
+    }
+
+    public CompletionStage<DeleteUserResponse> deleteUser(DeleteUserRequest request, RequestContext context) {
+        return changeAccess(context, "delete-user", Map.of("user", request.getName()), () -> {
+            String name = SecurityConversions.userName(request.getName());
+            return submit(new SecurityChange.DeleteUser(requester(context), name), name, context)
+                    .thenApply(done -> DeleteUserResponse.getDefaultInstance());
+        });
+    }
+
+    public CompletionStage<ListUsersResponse> listUsers(ListUsersRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        requireEnabled();
+        ListUsersResponse.Builder response = ListUsersResponse.newBuilder();
+        metadata.get().users().values().forEach(user -> response.addUsers(SecurityConversions.listing(user)));
+        return CompletableFuture.completedFuture(response.build());
+    }
+
+    public CompletionStage<CreateAclsResponse> createAcls(CreateAclsRequest request, RequestContext context) {
+        return changeAcls(context, "create-acls", request.getAclsList(), SecurityChange.CreateAcls::new)
+                .thenApply(done -> CreateAclsResponse.getDefaultInstance());
+    }
+
+    public CompletionStage<DeleteAclsResponse> deleteAcls(DeleteAclsRequest request, RequestContext context) {
+        return changeAcls(context, "delete-acls", request.getAclsList(), SecurityChange.DeleteAcls::new)
+                .thenApply(done -> DeleteAclsResponse.getDefaultInstance());
+    }
+
+    public CompletionStage<ListAclsResponse> listAcls(ListAclsRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        requireEnabled();
+        ListAclsResponse.Builder response = ListAclsResponse.newBuilder();
+        metadata.get().acls().stream()
+                .filter(SecurityConversions.filter(request))
+                .forEach(acl -> response.addAcls(AclConversions.toProto(acl)));
+        return CompletableFuture.completedFuture(response.build());
+    }
+
+    public CompletionStage<CheckAclResponse> checkAcl(CheckAclRequest request, RequestContext context) {
+        boolean isCaller = request.getPrincipal().isEmpty()
+                || request.getPrincipal().equals(context.principal().toString());
+        if (isCaller) {
+            context.session().checkValid();
+        } else {
+            access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        }
+        requireEnabled();
+        AclDecision decision = access.authorizer()
+                .decide(
+                        isCaller ? context.principal() : SecurityConversions.principal(request.getPrincipal()),
+                        request.getHost().isEmpty()
+                                ? context.connection().remoteAddress()
+                                : SecurityConversions.address(request.getHost()),
+                        SecurityConversions.operation(request),
+                        SecurityConversions.resource(request));
+        CheckAclResponse.Builder response =
+                CheckAclResponse.newBuilder().setAllowed(decision.allowed()).setSuperUser(decision.superUser());
+        decision.rule().map(AclConversions::toProto).ifPresent(response::setRule);
+        return CompletableFuture.completedFuture(response.build());
+    }
+
+    public CompletionStage<AlterQuotaResponse> alterQuota(AlterQuotaRequest request, RequestContext context) {
+        Map<String, Object> details = new HashMap<>();
+        request.getAllFields().forEach((field, value) -> details.put(field.getJsonName(), value));
+        return access.change(context, Operation.ALTER_CONFIGS, Resource.CLUSTER, "alter-quota", details, () -> {
+            Principal principal = SecurityConversions.principal(request.getPrincipal());
+            Quota limits = SecurityConversions.limits(request);
+            return submit(new SecurityChange.AlterQuota(principal, limits), "", context)
+                    .thenApply(done -> {
+                        Quota quota = metadata.get()
+                                .quotas()
+                                .getOrDefault(principal, Quota.NONE)
+                                .alteredBy(limits);
+                        return AlterQuotaResponse.newBuilder()
+                                .setQuota(SecurityConversions.listing(principal, quota))
+                                .build();
+                    });
+        });
+    }
+
+    public CompletionStage<ListQuotasResponse> listQuotas(ListQuotasRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
+        ListQuotasResponse.Builder response = ListQuotasResponse.newBuilder();
+        metadata.get()
+                .quotas()
+                .forEach((principal, quota) -> response.addQuotas(
+                        principal.equals(Principal.ANY_USER) ? 0 : response.getQuotasCount(),
+                        SecurityConversions.listing(principal, quota)));
+        return CompletableFuture.completedFuture(response.build());
+    }
+
+    private CompletionStage<Void> changeAcls(
+            RequestContext context,
+            String action,
+            List<AclBinding> bindings,
+            Function<List<Acl>, SecurityChange> change) {
+        List<String> rules = bindings.stream()
+                .limit(SecurityConversions.ACLS_PER_REQUEST_MAX)
+                .map(SecurityConversions::auditText)
+                .toList();
+        return changeAccess(
+                context,
+                action,
+                Map.of("acls", rules),
+                () -> submit(change.apply(SecurityConversions.acls(bindings)), "", context));
+    }
+
+    /** Authorizes, performs and audits a change to users or ACL rules. */
+    private <T> CompletionStage<T> changeAccess(
+            RequestContext context, String action, Map<String, ?> details, Supplier<CompletionStage<T>> change) {
+        return access.change(context, Operation.ALTER, Resource.CLUSTER, action, details, () -> {
+            requireEnabled();
+            return change.get();
+        });
+    }
+
+    private CompletionStage<Void> submit(SecurityChange change, String user, RequestContext context) {
+        var unused = metadata.get(); // fails if this broker is not ready
+        return controller.changeSecurity(change, user, Duration.ofMillis(timeouts.timeoutMillis(context)));
+    }
+
+    private SecurityChange.Requester requester(RequestContext context) {
+        return new SecurityChange.Requester(context.principal(), List.copyOf(settings.superUsers()));
+    }
+
+    private void requireEnabled() {
+        if (!settings.enabled()) {
+            throw new ApiError.SecurityDisabled().asException();
+        }
+    }
+}
