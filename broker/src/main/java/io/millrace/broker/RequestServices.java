@@ -20,12 +20,16 @@ import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.HealthMonitor;
 import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerGauges;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.ReplicaInspector;
 import io.millrace.broker.routing.RequestRouter;
+import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.broker.security.authentication.ClusterAuthenticator;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.protocol.Version;
 import java.time.Clock;
 import java.util.ArrayList;
@@ -75,6 +79,7 @@ final class RequestServices {
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
         Apis.Backend backend = new Apis.Backend(
+                newAuthenticator(),
                 new AccessControl(resources.authorizer(), resources.audit()),
                 shared.metadata()::current,
                 resources.metrics()::scrape,
@@ -93,6 +98,7 @@ final class RequestServices {
                 responseMemory,
                 shared.clocks()::latestMillis,
                 resources.metrics().requests()::recordError);
+        resources.metrics().requests().registerAuthenticationFailures(ClusterAuthenticator.MECHANISMS);
         Apis apis = Apis.create(liveSettings, backend, system.executionContext());
         registerGauges(gateway, apis, health, groups);
         resources
@@ -100,6 +106,25 @@ final class RequestServices {
                 .initialize(new ManagementBackend.Components(
                         apis, resources.readiness(), settings.http().allowsChanges()));
         return apis;
+    }
+
+    private Authenticator newAuthenticator() {
+        Optional<BrokerTls> tls = resources.tls();
+        if (tls.isEmpty()) {
+            return Authenticator.DISABLED;
+        }
+        ClusterAuthenticator.FailureListener failures = (claimedName, mechanism, client, problem) -> {
+            resources.metrics().requests().recordAuthenticationFailure(mechanism);
+            resources.audit().authenticationFailed(claimedName, mechanism, client, problem);
+        };
+        return new ClusterAuthenticator(
+                settings.security(),
+                new ClusterAuthenticator.Sources(
+                        () -> shared.metadata().current().security(),
+                        () -> resources.readiness().require(Readiness.Condition.METADATA),
+                        tls.get()::principalOf,
+                        System::currentTimeMillis,
+                        failures));
     }
 
     private PartitionGateway startGateway() {

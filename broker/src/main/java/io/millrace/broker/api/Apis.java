@@ -27,6 +27,7 @@ import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Optional;
@@ -52,6 +53,7 @@ public record Apis(
         ClusterApi cluster,
         InspectionApi inspection,
         SecurityApi security,
+        Authenticator authenticator,
         AccessControl access,
         ExceptionMapper errors,
         ResponseMemoryPool responseMemory,
@@ -65,6 +67,7 @@ public record Apis(
      * @param errors receives the reason of each error that is returned to a client
      */
     public record Backend(
+            Authenticator authenticator,
             AccessControl access,
             Supplier<ClusterMetadata> metadata,
             Supplier<String> metrics,
@@ -172,6 +175,7 @@ public record Apis(
                 cluster,
                 inspection,
                 security,
+                backend.authenticator(),
                 access,
                 errors,
                 backend.responseMemory(),

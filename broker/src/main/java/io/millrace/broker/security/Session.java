@@ -1,5 +1,6 @@
 package io.millrace.broker.security;
 
+import io.millrace.broker.error.ApiException;
 import io.millrace.protocol.security.Principal;
 
 /** The result of authentication: an identity that stays valid until its credentials expire or change. Thread-safe. */
@@ -28,7 +29,17 @@ public interface Session {
     /**
      * Checks that the credentials are still valid. This is cheap enough for every request.
      *
-     * @throws io.millrace.broker.error.ApiException SESSION_EXPIRED if they are not
+     * @throws ApiException SESSION_EXPIRED if they are not
      */
     void checkValid();
+
+    /** Returns whether {@link #checkValid} passes. */
+    default boolean isValid() {
+        try {
+            checkValid();
+            return true;
+        } catch (ApiException e) {
+            return false;
+        }
+    }
 }

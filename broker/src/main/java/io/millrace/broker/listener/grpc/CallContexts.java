@@ -3,49 +3,48 @@ package io.millrace.broker.listener.grpc;
 import akka.grpc.javadsl.Metadata;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
-import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
-import java.util.HexFormat;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 
 /**
- * The source of a gRPC call's {@link RequestContext}. Akka gRPC passes only a request's headers to a service, so the
- * client's address travels in an internal header.
+ * The source of a gRPC call's {@link RequestContext}. Akka gRPC passes only a request's headers to a service, so an
+ * internal header refers to the context of the open call. Thread-safe.
  */
 final class CallContexts {
-    private static final String PEER_HEADER = "millrace-peer";
+    private static final String HEADER = "millrace-caller";
     private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,8}[HMSmun]");
+    private static final Map<String, RequestContext> OPEN_CALLS = new ConcurrentHashMap<>();
+    private static final AtomicLong LAST_CALL_ID = new AtomicLong();
 
     private CallContexts() {}
 
     /** Adds the internal header, and removes any that the client sent. Every request must pass through here. */
-    static HttpRequest attach(HttpRequest request, ConnectionId connection) {
-        InetSocketAddress remote = connection.remoteAddress();
-        String peer = HexFormat.of().formatHex(remote.getAddress().getAddress()) + " " + remote.getPort();
-        return request.removeHeader(PEER_HEADER).addHeader(RawHeader.create(PEER_HEADER, peer));
+    static HttpRequest attach(HttpRequest request, RequestContext caller, CompletionStage<Void> callEnded) {
+        String call = Long.toString(LAST_CALL_ID.incrementAndGet());
+        OPEN_CALLS.put(call, caller);
+        var unused = callEnded.thenRun(() -> OPEN_CALLS.remove(call));
+        return request.removeHeader(HEADER).addHeader(RawHeader.create(HEADER, call));
     }
 
+    /**
+     * Returns the context of a call.
+     *
+     * @throws CancellationException if the call has already ended
+     */
     static RequestContext of(Metadata call) {
-        RequestContext context = RequestContext.anonymous(
-                call.getText(PEER_HEADER).map(CallContexts::parsePeer).orElse(ConnectionId.UNKNOWN));
+        RequestContext context = call.getText(HEADER)
+                .map(OPEN_CALLS::get)
+                .orElseThrow(() -> new CancellationException("The call has ended"));
         return call.getText("grpc-timeout")
                 .flatMap(CallContexts::parseMillis)
                 .map(context::withTimeoutMillis)
                 .orElse(context);
-    }
-
-    private static ConnectionId parsePeer(String peer) {
-        int space = peer.indexOf(' ');
-        try {
-            InetAddress host = InetAddress.getByAddress(HexFormat.of().parseHex(peer, 0, space));
-            return new ConnectionId(new InetSocketAddress(host, Integer.parseInt(peer.substring(space + 1))));
-        } catch (UnknownHostException e) {
-            throw new IllegalStateException("invalid internal header: " + peer, e);
-        }
     }
 
     /** Parses a gRPC timeout, which is at most eight digits and a unit. Returns empty for anything else. */

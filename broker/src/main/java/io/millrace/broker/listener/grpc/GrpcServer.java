@@ -10,7 +10,6 @@ import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.consume.ConsumeApi;
-import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.grpc.transport.GrpcMethod;
 import io.millrace.broker.listener.grpc.transport.GrpcTransport;
@@ -114,6 +113,7 @@ public final class GrpcServer implements ClientProtocol {
         return new GrpcTransport.Options(
                 live.get().requestBytesMax(),
                 (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CALL),
+                apis.authenticator(),
                 thrown -> GrpcErrors.trailersOf(thrown, apis.errors()),
                 () -> apis.responseMemory().bytes()
                         > live.get().clientListener().responseBytesMax() / 2,
@@ -145,11 +145,12 @@ public final class GrpcServer implements ClientProtocol {
 
     private GrpcMethod methodOf(MethodDescriptor method, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
         boolean carriesRecords = RECORD_METHODS.contains(method.getName());
-        return GrpcMethod.of(method, carriesRecords, (request, connection, memory, callEnded) -> {
-            ConnectionId connectionId = new ConnectionId(connection.remoteAddress());
-            HttpRequest identified = CallContexts.attach(request, connectionId);
+        return GrpcMethod.of(method, carriesRecords, (request, caller, memory, callEnded) -> {
+            HttpRequest identified = CallContexts.attach(request, caller, callEnded);
             return handler.apply(
-                    carriesRecords ? accounts.open(identified, connectionId.key(), memory, callEnded) : identified);
+                    carriesRecords
+                            ? accounts.open(identified, caller.connection().key(), memory, callEnded)
+                            : identified);
         });
     }
 

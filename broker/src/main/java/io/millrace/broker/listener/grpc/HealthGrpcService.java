@@ -111,9 +111,9 @@ final class HealthGrpcService {
         GrpcProtocolWriter writer = GrpcProtocolNative.newWriter(Identity$.MODULE$);
         ProtobufSerializer<DynamicMessage> responses = serializerOf(CHECK.getOutputType());
         return List.of(
-                GrpcMethod.of(CHECK, false, (request, connection, memory, ended) -> serviceOf(request, system)
+                GrpcMethod.of(CHECK, false, (request, caller, memory, ended) -> serviceOf(request, system)
                         .thenApply(name -> GrpcMarshalling.marshal(check(name), responses, writer, system, errors))),
-                GrpcMethod.of(WATCH, false, (request, connection, memory, ended) -> serviceOf(request, system)
+                GrpcMethod.of(WATCH, false, (request, caller, memory, ended) -> serviceOf(request, system)
                         .thenApply(name ->
                                 GrpcMarshalling.marshalStream(watch(name), responses, writer, system, errors))));
     }

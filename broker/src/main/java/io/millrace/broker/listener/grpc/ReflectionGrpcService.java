@@ -51,7 +51,7 @@ final class ReflectionGrpcService {
         ServerReflectionImpl reflection = ServerReflectionImpl.apply(
                 CollectionConverters.asScala(files).toList(),
                 CollectionConverters.asScala(names).toList());
-        GrpcMethod.Handler handler = (request, connection, memory, ended) -> GrpcMarshalling.unmarshalStream(
+        GrpcMethod.Handler handler = (request, caller, memory, ended) -> GrpcMarshalling.unmarshalStream(
                         request.entity(),
                         new SmallRequestSerializer<>(new ScalapbProtobufSerializer<>(ServerReflectionRequest$.MODULE$)),
                         SystemMaterializer.get(system).materializer(),

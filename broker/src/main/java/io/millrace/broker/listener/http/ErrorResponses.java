@@ -1,12 +1,19 @@
 package io.millrace.broker.listener.http;
 
+import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.StatusCodes;
+import akka.http.javadsl.model.headers.RawHeader;
 import io.millrace.partition.net.ClientText;
+import java.util.List;
 import java.util.Map;
 
 /** The error responses of the HTTP API. */
 final class ErrorResponses {
     private static final int MESSAGE_LENGTH_MAX = 1_000;
+    private static final List<HttpHeader> CHALLENGES = List.of(
+            RawHeader.create("WWW-Authenticate", "Basic realm=\"millrace\", charset=\"UTF-8\""),
+            RawHeader.create("WWW-Authenticate", "Bearer realm=\"millrace\""));
 
     private record ErrorBody(String reason, String message, Map<String, String> data) {}
 
@@ -22,8 +29,9 @@ final class ErrorResponses {
             return of(httpException.status, httpException.reason, String.valueOf(httpException.getMessage()));
         }
         HttpErrors.HttpError error = HttpErrors.of(thrown);
-        return Json.of(
+        HttpResponse response = Json.of(
                 error.status(), new ErrorBody(error.reason(), error.message(), ProtoJson.errorData(error.data())));
+        return response.status().equals(StatusCodes.UNAUTHORIZED) ? response.addHeaders(CHALLENGES) : response;
     }
 
     /** An error that exists only in the HTTP API. */

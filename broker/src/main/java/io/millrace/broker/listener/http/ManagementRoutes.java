@@ -97,7 +97,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     }
 
     /**
-     * Checks that a request may change the cluster. There is no authentication, here or on the client port, so
+     * Checks that a request may change the cluster. A browser resends passwords and client certificates, so
      * cross-site request forgery must be prevented. A browser sends JSON to another site only after a CORS preflight
      * request, which this server does not grant. Browsers also identify themselves with an Origin header.
      */

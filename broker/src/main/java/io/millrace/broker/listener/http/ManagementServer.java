@@ -4,11 +4,14 @@ import akka.NotUsed;
 import akka.actor.typed.ActorSystem;
 import akka.http.javadsl.Http;
 import akka.http.javadsl.ServerBinding;
+import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpEntity;
+import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.SslSessionInfo;
 import akka.http.javadsl.model.headers.Connection;
 import akka.japi.function.Function;
 import akka.management.javadsl.AkkaManagement;
@@ -26,6 +29,8 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
+import io.millrace.broker.security.Session;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.Operation;
@@ -46,7 +51,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The server on the HTTP port. It serves the routes of all of Akka Management's providers, but binds the port itself,
  * so that its checks and limits apply to every route. A route gets only requests that have passed the
- * {@link HostFilter} and whose body is completely in memory. Thread-safe.
+ * {@link HostFilter}, whose caller is authenticated, and whose body is completely in memory. Thread-safe.
  */
 public final class ManagementServer {
     /** The first path segment of the routes that are not ours, and the cluster operation that each requires. */
@@ -57,6 +62,8 @@ public final class ManagementServer {
 
     /** The paths that orchestrators probe, under names that the broker cannot know. They reveal only readiness. */
     private static final Set<String> PROBES = Set.of("/ready", "/alive");
+
+    private static final AttributeKey<Session> SESSION = AttributeKey.create("millrace-session", Session.class);
 
     private static final int BODY_BYTES_MAX = 1 << 20;
 
@@ -81,6 +88,7 @@ public final class ManagementServer {
     private final ActorSystem<?> system;
     private final Function<HttpRequest, CompletionStage<HttpResponse>> routes;
     private final HostFilter hosts;
+    private final Authenticator authenticator;
     private final AccessControl access;
     private final Limits limits;
     private final ReceiveMemoryPool bodies;
@@ -93,11 +101,13 @@ public final class ManagementServer {
             ActorSystem<?> system,
             Function<HttpRequest, CompletionStage<HttpResponse>> routes,
             HostFilter hosts,
+            Authenticator authenticator,
             AccessControl access,
             Limits limits) {
         this.system = system;
         this.routes = routes;
         this.hosts = hosts;
+        this.authenticator = authenticator;
         this.access = access;
         this.limits = limits;
         this.bodies = new ReceiveMemoryPool(limits.bodiesBytesMax());
@@ -105,9 +115,10 @@ public final class ManagementServer {
 
     /** Opens the port. It stays open until the actor system terminates. */
     public static CompletionStage<ServerBinding> bind(
-            ActorSystem<?> system, BrokerSettings settings, AccessControl access) {
+            ActorSystem<?> system, BrokerSettings settings, Authenticator authenticator, AccessControl access) {
         var routes = AkkaManagement.get(system).getRoutes().handler(system);
-        return new ManagementServer(system, routes, new HostFilter(settings), access, Limits.of(settings.akka()))
+        return new ManagementServer(
+                        system, routes, new HostFilter(settings), authenticator, access, Limits.of(settings.akka()))
                 .bind(settings.http().address());
     }
 
@@ -118,10 +129,14 @@ public final class ManagementServer {
     }
 
     static RequestContext callerOf(HttpRequest request) {
-        return RequestContext.anonymous(request.getAttribute(AttributeKeys.remoteAddress)
+        return RequestContext.of(request.getAttribute(SESSION).orElseThrow(), connectionOf(request));
+    }
+
+    private static ConnectionId connectionOf(HttpRequest request) {
+        return request.getAttribute(AttributeKeys.remoteAddress)
                 .flatMap(remote -> remote.getAddress().map(host -> new InetSocketAddress(host, remote.getPort())))
                 .map(ConnectionId::new)
-                .orElse(ConnectionId.UNKNOWN));
+                .orElse(ConnectionId.UNKNOWN);
     }
 
     /** Returns the handler of one connection. Akka closes the connection when the handler completes. */
@@ -157,6 +172,40 @@ public final class ManagementServer {
     }
 
     private CompletionStage<HttpResponse> handle(HttpRequest request) {
+        return CompletableFuture.completedFuture(request)
+                .thenCompose(this::authenticate)
+                .handle((session, thrown) -> thrown == null
+                        ? receiveAndRoute(request.addAttribute(SESSION, session))
+                        : CompletableFuture.completedFuture(rejection(request, ApiException.unwrap(thrown))))
+                .thenCompose(response -> response);
+    }
+
+    /** Checks the host first, so that a browser never prompts for a password on behalf of a foreign page. */
+    private CompletionStage<Session> authenticate(HttpRequest request) {
+        if (PROBES.contains(request.getUri().path())) {
+            return CompletableFuture.completedFuture(Session.ANONYMOUS);
+        }
+        hosts.check(request);
+        // Leave the authenticator's threads, because a route may take long.
+        return authenticator
+                .authenticate(
+                        request.getHeader("Authorization")
+                                .map(HttpHeader::value)
+                                .orElse(""),
+                        request.getAttribute(AttributeKeys.sslSession).map(SslSessionInfo::getSession),
+                        connectionOf(request).remoteAddress())
+                .thenApplyAsync(session -> session, system.executionContext());
+    }
+
+    /** Returns the error for a request whose body is not read. The connection cannot be reused after such a body. */
+    private static HttpResponse rejection(HttpRequest request, Throwable problem) {
+        HttpResponse response = ErrorResponses.of(problem);
+        return request.entity() instanceof HttpEntity.Strict
+                ? response
+                : response.addHeader(Connection.create("close"));
+    }
+
+    private CompletionStage<HttpResponse> receiveAndRoute(HttpRequest request) {
         return receiveBody(request)
                 .handle((body, thrown) -> thrown == null
                         ? route(request.withEntity(
@@ -167,9 +216,6 @@ public final class ManagementServer {
     }
 
     private CompletionStage<HttpResponse> route(HttpRequest request) {
-        if (!PROBES.contains(request.getUri().path())) {
-            hosts.check(request);
-        }
         Iterator<String> segments = request.getUri().pathSegments().iterator();
         Operation required = segments.hasNext() ? OTHER_PROVIDERS.get(segments.next()) : null;
         if (required != null) {

@@ -5,10 +5,13 @@ import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +51,12 @@ public final class ClientConnection {
     /** Returns the client's address and port, which identify the connection in logs and in memory accounting. */
     public String id() {
         return id;
+    }
+
+    /** Returns the TLS session, or empty if security is off. */
+    public Optional<SSLSession> tlsSession() {
+        return Optional.ofNullable(channel.pipeline().get(SslHandler.class))
+                .map(handler -> handler.engine().getSession());
     }
 
     /** Returns the pool for partly received frames, which all connections of the port share. */

@@ -6,6 +6,7 @@ import io.millrace.broker.api.produce.WriteContext;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
 import java.util.Optional;
 
@@ -17,6 +18,11 @@ final class NativeApiHandler implements NativeService {
     NativeApiHandler(Apis apis, int requestBytesMax) {
         this.apis = apis;
         this.requestBytesMax = requestBytesMax;
+    }
+
+    @Override
+    public Authenticator authenticator() {
+        return apis.authenticator();
     }
 
     @Override

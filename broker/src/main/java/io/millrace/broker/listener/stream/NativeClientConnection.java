@@ -8,6 +8,8 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.ConnectionAuthenticator;
+import io.millrace.broker.security.Session;
 import io.millrace.partition.net.BoundedFrameDecoder;
 import io.millrace.partition.net.BoundedFrameDecoder.OversizePolicy;
 import io.millrace.partition.net.BoundedFrameDecoder.OversizedFrame;
@@ -24,6 +26,9 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.socket.DuplexChannel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -35,9 +40,12 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     private static final RateLimitedLog FAILURES =
             new RateLimitedLog(LoggerFactory.getLogger(NativeClientConnection.class));
 
+    private static final int CHECKS_PER_RECEIVE_TIMEOUT = 8;
+
     private final Channel channel;
     private final ClientConnection connection;
     private final NativeService service;
+    private final ConnectionAuthenticator authenticator;
     private final int inFlightMax;
     private final long queuedBytesMax;
     private final BoundedFrameDecoder decoder;
@@ -51,7 +59,14 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     /** The number of requests whose responses have not been written to the socket yet. */
     private int inFlight;
 
-    private boolean stopping;
+    /** Set while the handshake waits for authentication. */
+    private @Nullable Handshake handshake;
+
+    private Session caller = Session.ANONYMOUS;
+    private @Nullable Future<?> expiryChecks;
+
+    /** The error for all further requests, once the broker is stopping or the caller's session has expired. */
+    private @Nullable ApiError stopReason;
     /** Whether the output has been shut down. Further input is discarded. */
     private boolean finished;
 
@@ -65,6 +80,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.channel = channel;
         this.connection = connection;
         this.service = service;
+        this.authenticator = new ConnectionAuthenticator(service.authenticator(), connection, channel.eventLoop());
         this.inFlightMax = inFlightMax;
         this.queuedBytesMax = queues.bytesMax();
         this.decoder = new BoundedFrameDecoder(
@@ -93,8 +109,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         try {
             if (current != null) {
                 onRequest(current, frame);
-            } else if (frame instanceof ByteBuffer handshake) {
-                onHandshake(NativeHandshakeRequest.parseFrom(handshake));
+            } else if (frame instanceof ByteBuffer first) {
+                onHandshake(NativeHandshakeRequest.parseFrom(first));
             } else {
                 connection.close(
                         CloseCause.PROTOCOL_ERROR, "its handshake exceeds " + NativeHandshake.BYTES_MAX + " bytes");
@@ -104,28 +120,80 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
+    /** Stops reading until the caller is authenticated. The handshake deadline still applies. */
     private void onHandshake(NativeHandshakeRequest request) {
-        NativeHandshakeResponse.Builder response = NativeHandshakeResponse.newBuilder()
-                .setVersion(NativeHandshake.VERSION)
-                .setClusterId(service.clusterId().orElse(""));
+        Function<RequestContext, NativeSession<?>> method;
         try {
-            session = open(request);
-            connection.handshakeCompleted();
+            method = methodOf(request);
         } catch (ApiException e) {
-            response.setError(service.report(e.error()));
+            rejectHandshake(e);
+            return;
         }
+        Handshake started = new Handshake(method);
+        handshake = started;
+        updateReading();
+        authenticator.authenticate(request.getAuthorization(), started);
+    }
+
+    /** A valid handshake that waits for authentication. */
+    private final class Handshake implements ConnectionAuthenticator.Caller {
+        private final Function<RequestContext, NativeSession<?>> method;
+
+        Handshake(Function<RequestContext, NativeSession<?>> method) {
+            this.method = method;
+        }
+
+        @Override
+        public void onAuthenticated(Session authenticated) {
+            try {
+                session = method.apply(RequestContext.of(authenticated, new ConnectionId(connection.remoteAddress())));
+            } catch (RuntimeException e) {
+                rejectHandshake(e);
+                return;
+            }
+            handshake = null;
+            caller = authenticated;
+            connection.handshakeCompleted();
+            respondToHandshake(NativeHandshakeResponse.newBuilder());
+            if (service.authenticator().isEnabled()) {
+                long periodNanos = connection.receiveTimeout().toNanos() / CHECKS_PER_RECEIVE_TIMEOUT;
+                expiryChecks = channel.eventLoop()
+                        .scheduleWithFixedDelay(
+                                NativeClientConnection.this::finishIfExpired,
+                                periodNanos,
+                                periodNanos,
+                                TimeUnit.NANOSECONDS);
+            }
+            updateReading();
+        }
+
+        @Override
+        public void onRejected(Throwable cause) {
+            rejectHandshake(cause);
+        }
+    }
+
+    private void rejectHandshake(Throwable cause) {
+        if (cause instanceof ApiException rejection) {
+            respondToHandshake(NativeHandshakeResponse.newBuilder().setError(service.report(rejection.error())));
+            finish();
+        } else {
+            onUnexpected(cause);
+        }
+    }
+
+    private void respondToHandshake(NativeHandshakeResponse.Builder response) {
+        response.setVersion(NativeHandshake.VERSION)
+                .setClusterId(service.clusterId().orElse(""));
         byte[] encoded = response.build().toByteArray();
         // The socket's send buffer is empty, so the response is written at once.
         var unused = channel.writeAndFlush(Unpooled.buffer(2 * Integer.BYTES + encoded.length)
                 .writeInt(NativeHandshake.MAGIC)
                 .writeInt(encoded.length)
                 .writeBytes(encoded));
-        if (response.hasError()) {
-            finish();
-        }
     }
 
-    private NativeSession<?> open(NativeHandshakeRequest request) {
+    private Function<RequestContext, NativeSession<?>> methodOf(NativeHandshakeRequest request) {
         if (request.getVersion() == 0) {
             throw new ApiError.InvalidRequest("version", "must be at least 1").asException();
         }
@@ -135,10 +203,9 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
                         throw error.asException();
                     });
         }
-        RequestContext caller = RequestContext.anonymous(new ConnectionId(connection.remoteAddress()));
         return switch (request.getMethod()) {
-            case "ProduceStream" -> service.openProduceStream(caller);
-            case "FetchStream" -> service.openFetchStream(caller);
+            case "ProduceStream" -> service::openProduceStream;
+            case "FetchStream" -> service::openFetchStream;
             default ->
                 throw new ApiError.InvalidRequest("method", "must be ProduceStream or FetchStream").asException();
         };
@@ -147,16 +214,33 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     private void onRequest(NativeSession<?> current, Object frame) throws IOException {
         inFlight++;
         connection.requestStarted();
+        checkCaller();
         if (frame instanceof OversizedFrame oversized) {
             ApiError error = new ApiError.MessageTooLarge("the request", oversized.bytes(), current.requestBytesMax());
             reject(current, oversized.prefix(), error);
-        } else if (stopping) {
-            reject(current, (ByteBuffer) frame, ApiError.BrokerNotReady.STOPPING);
+        } else if (stopReason != null) {
+            reject(current, (ByteBuffer) frame, stopReason);
         } else if (!requests.offer((ByteBuffer) frame)) {
             ApiError error = new ApiError.Overloaded("too many bytes are waiting for validation", queuedBytesMax);
             reject(current, (ByteBuffer) frame, error);
         }
         updateReading();
+    }
+
+    private void checkCaller() {
+        try {
+            caller.checkValid();
+        } catch (ApiException e) {
+            stopReason = e.error();
+        }
+    }
+
+    /** Ends an idle connection whose session has expired. A busy one ends after its last response. */
+    private void finishIfExpired() {
+        checkCaller();
+        if (stopReason != null && inFlight == 0) {
+            finish();
+        }
     }
 
     private void reject(NativeSession<?> current, ByteBuffer start, ApiError error) throws IOException {
@@ -203,13 +287,13 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
             connection.requestFinished();
         }
         updateReading();
-        if (stopping && inFlight == 0) {
+        if (stopReason != null && inFlight == 0) {
             finish();
         }
     }
 
     private void updateReading() {
-        if (!finished && (inFlight >= inFlightMax || requests.isFull())) {
+        if (!finished && (handshake != null || inFlight >= inFlightMax || requests.isFull())) {
             decoder.pause();
         } else {
             decoder.resume();
@@ -223,7 +307,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     void stop() {
         EventLoops.run(channel.eventLoop(), () -> {
             NativeSession<?> current = session;
-            stopping = true;
+            stopReason = ApiError.BrokerNotReady.STOPPING;
             if (current == null || !current.drainsOnShutdown() || inFlight == 0) {
                 finish();
             }
@@ -237,13 +321,25 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     private void finish() {
         if (!finished) {
             finished = true;
+            cancelAuthentication();
             updateReading();
             var unused = channel instanceof DuplexChannel duplex ? duplex.shutdownOutput() : channel.close();
         }
     }
 
+    private void cancelAuthentication() {
+        if (handshake != null) {
+            authenticator.cancel(handshake);
+            handshake = null;
+        }
+        if (expiryChecks != null) {
+            expiryChecks.cancel(false);
+        }
+    }
+
     @Override
     public void channelInactive(ChannelHandlerContext context) {
+        cancelAuthentication();
         responses.close();
         NativeSession<?> current = session;
         if (current != null) {

@@ -2,11 +2,14 @@ package io.millrace.broker.listener.stream;
 
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
 import java.util.Optional;
 
 /** The operations behind the native protocol. Thread-safe. The methods run on an event loop, so they must not block. */
 interface NativeService {
+    Authenticator authenticator();
+
     NativeSession<?> openProduceStream(RequestContext caller);
 
     NativeSession<?> openFetchStream(RequestContext caller);

@@ -1,5 +1,6 @@
 package io.millrace.broker.observability.metrics;
 
+import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
@@ -8,6 +9,7 @@ import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestListener;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -77,6 +79,22 @@ public final class RequestMeters implements RequestListener {
 
     public void recordDenial() {
         denials.increment();
+    }
+
+    /** Creates the series, so that the first failure is visible as an increase. */
+    public void registerAuthenticationFailures(List<String> mechanisms) {
+        mechanisms.forEach(this::authenticationFailures);
+    }
+
+    public void recordAuthenticationFailure(String mechanism) {
+        authenticationFailures(mechanism).increment();
+    }
+
+    private Counter authenticationFailures(String mechanism) {
+        return Counter.builder("millrace.authentication.failures")
+                .description("Attempts to authenticate that failed, by mechanism. Excludes failed TLS handshakes.")
+                .tag("mechanism", mechanism)
+                .register(registry);
     }
 
     private LongAdder registerErrorCounter(String reason) {

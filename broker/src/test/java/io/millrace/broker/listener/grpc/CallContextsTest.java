@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.grpc.javadsl.Metadata;
 import akka.grpc.javadsl.MetadataBuilder;
@@ -9,6 +10,8 @@ import akka.http.javadsl.model.headers.RawHeader;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
 import java.net.InetSocketAddress;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -27,16 +30,22 @@ class CallContextsTest {
     }
 
     @Test
-    void contextHasTheDeadlineAndAnAddressThatTheClientCannotForge() {
+    void contextHasTheDeadlineAndACallerThatTheClientCannotForge() {
         ConnectionId connection = new ConnectionId(new InetSocketAddress("127.0.0.9", 4711));
+        CompletableFuture<Void> ended = new CompletableFuture<>();
+        HttpRequest otherCall =
+                CallContexts.attach(HttpRequest.create(), RequestContext.anonymous(ConnectionId.UNKNOWN), ended);
         HttpRequest request = HttpRequest.create()
-                .addHeader(RawHeader.create("millrace-peer", "0a000001 1"))
+                .addHeaders(otherCall.getHeaders())
                 .addHeader(RawHeader.create("grpc-timeout", "3S"));
 
-        Metadata call = MetadataBuilder.fromHeaders(
-                CallContexts.attach(request, connection).getHeaders());
+        Metadata call =
+                MetadataBuilder.fromHeaders(CallContexts.attach(request, RequestContext.anonymous(connection), ended)
+                        .getHeaders());
 
         assertThat(CallContexts.of(call))
                 .isEqualTo(RequestContext.anonymous(connection).withTimeoutMillis(3_000));
+        ended.complete(null);
+        assertThatThrownBy(() -> CallContexts.of(call)).isInstanceOf(CancellationException.class);
     }
 }

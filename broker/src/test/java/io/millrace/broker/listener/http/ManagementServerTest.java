@@ -11,6 +11,7 @@ import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.SettingsLoader;
 import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.security.audit.AuditLog;
+import io.millrace.broker.security.authentication.Authenticator;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -52,6 +53,7 @@ class ManagementServerTest {
                         KIT.system(),
                         request -> CompletableFuture.completedFuture(HttpResponse.create()),
                         new HostFilter(SETTINGS),
+                        Authenticator.DISABLED,
                         new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
                         new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19))
                 .bind(new HostPort("127.0.0.1", 0))

@@ -7,6 +7,7 @@ import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.ProduceStreamResponse;
@@ -47,8 +48,14 @@ final class EmbeddedNativeServer implements NativeService {
 
     private final Queue<Runnable> completions = new ArrayDeque<>();
     Optional<String> clusterId = Optional.of("own");
+    Authenticator authenticator = Authenticator.DISABLED;
     int openSessions;
     int unreleasedResponses;
+
+    @Override
+    public Authenticator authenticator() {
+        return authenticator;
+    }
 
     @Override
     public NativeSession<?> openProduceStream(RequestContext caller) {

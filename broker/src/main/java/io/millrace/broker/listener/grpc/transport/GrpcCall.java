@@ -8,9 +8,13 @@ import akka.japi.Pair;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.grpc.Status;
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.ConnectionAuthenticator;
+import io.millrace.broker.security.Session;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.buffer.ByteBuf;
@@ -24,18 +28,22 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One gRPC call: it validates the headers, receives the messages, and invokes the method's handler.
+ * One gRPC call: it validates the headers, authenticates the caller, receives the messages, and invokes the method's handler.
  *
  * <p>A method with a single request is invoked when that request is complete, with a strict entity. A method with a
  * stream of requests is invoked at once, and takes each message on demand.
  *
+ * <p>Until the caller is authenticated, messages are only buffered, within the usual limits. They are not decompressed
+ * or parsed, and the call does not count as a use of the connection.
+ *
  * <p>Confined to the connection's event loop, except for the methods that take messages and invoke the handler.
  */
-final class GrpcCall {
+final class GrpcCall implements ConnectionAuthenticator.Caller {
     /** Fewer bytes are not worth a task on the event loop. They are returned with the next DATA frame. */
     private static final int WINDOW_UPDATE_BYTES_MIN = 16 << 10;
 
@@ -59,6 +67,17 @@ final class GrpcCall {
     private @Nullable Receiving receiving;
     private long receiveStartNanos;
 
+    /** Invokes the handler. It is set while only the authentication is missing. */
+    private @Nullable Consumer<Session> pendingInvocation;
+
+    /** Null until the caller is authenticated. */
+    private @Nullable Session session;
+
+    private boolean streamsRequests;
+    private boolean usesConnection;
+    private @Nullable ApiException expiry;
+    private long expiryNanos;
+
     GrpcCall(GrpcConnectionHandler connection, Http2Stream stream, GrpcTransport transport) {
         this.connection = connection;
         this.client = connection.client();
@@ -71,6 +90,9 @@ final class GrpcCall {
     }
 
     void start(Http2Headers headers) {
+        if (!options.authenticator().isEnabled()) {
+            useConnection();
+        }
         String path = String.valueOf(headers.path());
         GrpcTransport.Route route = transport.routeOf(path);
         String encoding = headers.get(GrpcHeaders.ENCODING, "identity").toString();
@@ -96,8 +118,77 @@ final class GrpcCall {
             GrpcMethod method = route.method();
             receiving = new Receiving(method, request, new MessageDeframer(options.messageBytesMax(), gzip));
             receiveStartNanos = connection.nowNanos();
-            if (method.streamsRequests()) {
-                options.handlerExecutor().execute(() -> invoke(method, request, this::streamedEntity));
+            streamsRequests = method.streamsRequests();
+            if (streamsRequests) {
+                invokeWhenAuthenticated(options.handlerExecutor(), method, request, this::streamedEntity);
+            }
+            if (method.requiresAuthentication()) {
+                connection
+                        .authenticator()
+                        .authenticate(headers.get(GrpcHeaders.AUTHORIZATION, "").toString(), this);
+            } else {
+                proceedAs(Session.ANONYMOUS);
+            }
+        }
+    }
+
+    @Override
+    public void onAuthenticated(Session authenticated) {
+        useConnection();
+        proceedAs(authenticated);
+    }
+
+    @Override
+    public void onRejected(Throwable cause) {
+        response.fail(cause);
+        if (cause instanceof ApiException rejection && rejection.error() instanceof ApiError.SessionExpired) {
+            connection.executeLater(connection::drain); // only a new connection can present a new certificate
+        }
+    }
+
+    private void useConnection() {
+        if (!usesConnection) {
+            usesConnection = true;
+            client.requestStarted();
+        }
+    }
+
+    private void proceedAs(Session caller) {
+        session = caller;
+        Consumer<Session> invocation = pendingInvocation;
+        pendingInvocation = null;
+        if (invocation != null) {
+            invocation.accept(caller);
+        }
+    }
+
+    private void invokeWhenAuthenticated(
+            Executor executor, GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
+        pendingInvocation = caller -> executor.execute(() -> invoke(method, caller, request, entity));
+        if (session != null) {
+            proceedAs(session);
+        }
+    }
+
+    /**
+     * Ends a stream whose session has expired. A stream of requests is closed first, so that the service can still
+     * respond to the requests in flight. A unary call ends by itself.
+     */
+    private void checkSession() {
+        if (session == null || expiry != null) {
+            return;
+        }
+        try {
+            session.checkValid();
+        } catch (ApiException e) {
+            if (streamsRequests) {
+                expiry = e;
+                expiryNanos = connection.nowNanos();
+                receiving = null;
+                response.failAtEnd(e);
+                requests.end();
+            } else if (response.isStreaming()) {
+                response.fail(e);
             }
         }
     }
@@ -105,6 +196,7 @@ final class GrpcCall {
     /** Consumes the payload of a DATA frame, and returns the bytes to return to the flow-control window now. */
     int onData(ByteBuf data) {
         int receivedBytes = data.readableBytes();
+        checkSession();
         try {
             while (receiving != null && data.isReadable()) {
                 readMessage(receiving, data);
@@ -149,12 +241,16 @@ final class GrpcCall {
         } else {
             // After decompression, the handler runs on the same thread, so that inflated messages are never queued.
             Executor executor = requests.isNextCompressed() ? options.inflateExecutor() : options.handlerExecutor();
-            executor.execute(() -> invoke(state.method(), state.request(), this::strictEntity));
+            invokeWhenAuthenticated(executor, state.method(), state.request(), this::strictEntity);
         }
     }
 
     void checkDeadlines(long nowNanos) {
         response.checkDeadline(nowNanos);
+        checkSession();
+        if (expiry != null && nowNanos - expiryNanos >= client.receiveTimeout().toNanos()) {
+            response.fail(expiry);
+        }
         if (receiving == null) {
             return;
         }
@@ -169,6 +265,9 @@ final class GrpcCall {
 
     /** Releases everything that the call holds. */
     void onStreamClosed() {
+        if (usesConnection) {
+            client.requestFinished();
+        }
         stopReceiving();
         response.onStreamClosed();
         account.close();
@@ -177,6 +276,8 @@ final class GrpcCall {
 
     private void stopReceiving() {
         receiving = null;
+        pendingInvocation = null;
+        connection.authenticator().cancel(this);
         requests.cancel();
     }
 
@@ -199,13 +300,14 @@ final class GrpcCall {
         response.reject(HttpResponseStatus.OK, Status.UNIMPLEMENTED.withDescription(description));
     }
 
-    private void invoke(GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
+    private void invoke(GrpcMethod method, Session caller, HttpRequest request, Supplier<RequestEntity> entity) {
         if (ended.isDone()) {
             return;
         }
         try {
+            RequestContext context = RequestContext.of(caller, new ConnectionId(client.remoteAddress()));
             var unused = method.handler()
-                    .handle(request.withEntity(entity.get()), client, account, ended)
+                    .handle(request.withEntity(entity.get()), context, account, ended)
                     .thenAccept(result -> response.send(result, method.reservesResponseMemory()))
                     .exceptionally(this::failFromAnyThread);
         } catch (Exception e) {

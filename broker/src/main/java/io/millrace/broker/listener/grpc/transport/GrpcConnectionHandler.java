@@ -2,6 +2,7 @@ package io.millrace.broker.listener.grpc.transport;
 
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.ConnectionAuthenticator;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.RateLimitedLog;
@@ -46,6 +47,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
 
     private final GrpcTransport transport;
     private final ClientConnection client;
+    private final ConnectionAuthenticator authenticator;
     private final ReceiveMemoryPool.Account account;
     private final FrameTracker frames = new FrameTracker();
     private final IntObjectMap<GrpcCall> calls = new IntObjectHashMap<>();
@@ -66,10 +68,12 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
             Http2ConnectionEncoder encoder,
             Http2Settings settings,
             GrpcTransport transport,
-            ClientConnection client) {
+            ClientConnection client,
+            ConnectionAuthenticator authenticator) {
         super(decoder, encoder, settings);
         this.transport = transport;
         this.client = client;
+        this.authenticator = authenticator;
         this.account = client.receiveMemory()
                 .open(
                         client.remoteAddress().getAddress(),
@@ -88,6 +92,10 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     /** Thread-safe. */
     ClientConnection client() {
         return client;
+    }
+
+    ConnectionAuthenticator authenticator() {
+        return authenticator;
     }
 
     /** Thread-safe. */
@@ -283,7 +291,6 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
         if (call != null) {
             callCount = calls.size();
             transport.onCallClosed();
-            client.requestFinished();
             call.onStreamClosed();
         }
     }
@@ -291,7 +298,10 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
     private final class FrameListener extends Http2FrameAdapter {
         @Override
         public void onSettingsRead(ChannelHandlerContext current, Http2Settings settings) {
-            client.handshakeCompleted();
+            // With security, the first authenticated call completes the handshake.
+            if (authenticator.isTrusted()) {
+                client.handshakeCompleted();
+            }
         }
 
         @Override
@@ -310,7 +320,6 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
                 calls.put(streamId, call);
                 callCount = calls.size();
                 transport.onCallOpened();
-                client.requestStarted();
                 call.start(headers);
             }
             if (call != null && endOfStream) {

@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.grpc.transport;
 
 import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.ConnectionAuthenticator;
 import io.netty.handler.codec.http2.AbstractHttp2ConnectionHandlerBuilder;
 import io.netty.handler.codec.http2.DefaultHttp2Connection;
 import io.netty.handler.codec.http2.DefaultHttp2LocalFlowController;
@@ -33,10 +34,13 @@ final class GrpcConnectionHandlerBuilder
 
     private final GrpcTransport transport;
     private final ClientConnection client;
+    private final ConnectionAuthenticator authenticator;
 
-    GrpcConnectionHandlerBuilder(GrpcTransport transport, ClientConnection client) {
+    GrpcConnectionHandlerBuilder(
+            GrpcTransport transport, ClientConnection client, ConnectionAuthenticator authenticator) {
         this.transport = transport;
         this.client = client;
+        this.authenticator = authenticator;
     }
 
     GrpcConnectionHandler create() {
@@ -73,6 +77,6 @@ final class GrpcConnectionHandlerBuilder
     @Override
     protected GrpcConnectionHandler build(
             Http2ConnectionDecoder decoder, Http2ConnectionEncoder encoder, Http2Settings settings) {
-        return new GrpcConnectionHandler(decoder, encoder, settings, transport, client);
+        return new GrpcConnectionHandler(decoder, encoder, settings, transport, client, authenticator);
     }
 }

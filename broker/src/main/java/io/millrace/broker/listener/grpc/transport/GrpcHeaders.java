@@ -23,6 +23,8 @@ final class GrpcHeaders {
     static final ContentType AKKA_CONTENT_TYPE = GrpcProtocolNative.contentType();
     static final AsciiString ENCODING = AsciiString.cached("grpc-encoding");
 
+    static final AsciiString AUTHORIZATION = AsciiString.cached("authorization");
+
     private static final AsciiString ACCEPT_ENCODING = AsciiString.cached("grpc-accept-encoding");
     private static final AsciiString CONTENT_TYPE = AsciiString.cached("content-type");
     private static final AsciiString GRPC = AsciiString.cached("application/grpc");
@@ -34,7 +36,7 @@ final class GrpcHeaders {
      * because record batches have their own compression.
      */
     private static final Set<AsciiString> TRANSPORT_HEADERS =
-            Set.of(ENCODING, ACCEPT_ENCODING, CONTENT_TYPE, AsciiString.cached("te"));
+            Set.of(AUTHORIZATION, ENCODING, ACCEPT_ENCODING, CONTENT_TYPE, AsciiString.cached("te"));
 
     private GrpcHeaders() {}
 

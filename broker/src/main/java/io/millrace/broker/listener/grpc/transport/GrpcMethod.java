@@ -3,7 +3,7 @@ package io.millrace.broker.listener.grpc.transport;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
-import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import java.util.concurrent.CompletionStage;
 
@@ -21,19 +21,25 @@ public record GrpcMethod(String path, boolean streamsRequests, boolean reservesR
         return new GrpcMethod(path, method.isClientStreaming(), reservesResponseMemory, handler);
     }
 
+    /** Returns whether callers must authenticate. Orchestrators probe the health service without credentials. */
+    boolean requiresAuthentication() {
+        return !path.startsWith("/grpc.health.v1.Health/");
+    }
+
     /** The implementation of a method. */
     @FunctionalInterface
     public interface Handler {
         /**
          * Handles a call. It must not block.
          *
+         * @param caller the authenticated caller, without the call's deadline
          * @param memory the call's receive memory; the transport closes it, and ends the call if it is evicted
          * @param callEnded completes on an event loop when the response has been written to the socket, the call was
          *     cancelled or the connection was closed
          */
         CompletionStage<HttpResponse> handle(
                 HttpRequest request,
-                ClientConnection connection,
+                RequestContext caller,
                 ReceiveMemoryPool.Account memory,
                 CompletionStage<Void> callEnded)
                 throws Exception;

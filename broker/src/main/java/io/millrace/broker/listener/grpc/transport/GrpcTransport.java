@@ -6,11 +6,14 @@ import akka.stream.Materializer;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.ConnectionAuthenticator;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -43,6 +46,7 @@ public final class GrpcTransport implements ClientProtocol {
     public record Options(
             int messageBytesMax,
             int callsMax,
+            Authenticator authenticator,
             Function<Throwable, Trailers> errors,
             BooleanSupplier responseMemoryScarce,
             Executor handlerExecutor,
@@ -78,7 +82,9 @@ public final class GrpcTransport implements ClientProtocol {
 
     @Override
     public void install(ChannelPipeline pipeline, ClientConnection connection) {
-        GrpcConnectionHandler handler = new GrpcConnectionHandlerBuilder(this, connection).create();
+        var authenticator = new ConnectionAuthenticator(
+                options.authenticator(), connection, pipeline.channel().eventLoop());
+        GrpcConnectionHandler handler = new GrpcConnectionHandlerBuilder(this, connection, authenticator).create();
         pipeline.addLast(handler);
         connections.add(handler);
         var unused = pipeline.channel().closeFuture().addListener(closed -> {
@@ -109,22 +115,29 @@ public final class GrpcTransport implements ClientProtocol {
         return options;
     }
 
-    @Nullable Route routeOf(String path) {
+    @Nullable
+    Route routeOf(String path) {
         return routes.get(path);
     }
 
     /**
      * Returns whether a connection may start another call. At the limit, the connection with the most calls is closed
      * to make room, so that a few clients cannot lock out the others. That connection itself cannot start a call.
+     * Other connections that have not authenticated are closed first.
      */
     boolean admitCall(GrpcConnectionHandler requester) {
         if (openCalls.get() <= options.callsMax()) {
             return true;
         }
-        GrpcConnectionHandler largest = connections.stream()
-                .max(Comparator.comparingInt(GrpcConnectionHandler::callCount))
-                .orElse(requester);
-        if (largest.callCount() < requester.callCount() || largest.equals(requester)) {
+        Comparator<GrpcConnectionHandler> byCalls = Comparator.comparingInt(GrpcConnectionHandler::callCount);
+        Optional<GrpcConnectionHandler> untrusted = connections.stream()
+                .filter(other -> !other.equals(requester)
+                        && other.callCount() > 0
+                        && !other.authenticator().isTrusted())
+                .max(byCalls);
+        GrpcConnectionHandler largest =
+                untrusted.or(() -> connections.stream().max(byCalls)).orElse(requester);
+        if (untrusted.isEmpty() && (largest.callCount() < requester.callCount() || largest.equals(requester))) {
             return false;
         }
         largest.client()

@@ -51,6 +51,7 @@ final class ResponseWriter {
     private final Runnable onFinished;
 
     private @Nullable Subscription subscription;
+    private @Nullable Throwable finalError;
     private boolean headersWritten;
     private boolean finished;
     private int pendingWrites;
@@ -109,6 +110,16 @@ final class ResponseWriter {
         if (!finished) {
             finish(GrpcHeaders.trailersOf(options.errors().apply(cause)));
         }
+    }
+
+    /** Replaces the status of a streamed response with an error, when the service has sent its last message. */
+    void failAtEnd(Throwable cause) {
+        finalError = cause;
+    }
+
+    /** Returns whether a streamed response is in progress. */
+    boolean isStreaming() {
+        return subscription != null;
     }
 
     /** Ends the call with an error, and drops the messages that are queued. */
@@ -274,7 +285,13 @@ final class ResponseWriter {
         public void onNext(HttpEntity.ChunkStreamPart chunk) {
             if (chunk.isLastChunk()) {
                 Http2Headers trailers = GrpcHeaders.trailersOf(chunk.getTrailerHeaders());
-                connection.executeLater(() -> finish(trailers));
+                connection.executeLater(() -> {
+                    if (finalError == null) {
+                        finish(trailers);
+                    } else {
+                        fail(finalError);
+                    }
+                });
                 return;
             }
             Subscription source = Objects.requireNonNull(demand);

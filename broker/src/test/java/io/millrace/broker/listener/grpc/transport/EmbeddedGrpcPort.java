@@ -13,6 +13,7 @@ import io.grpc.Status;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -34,6 +35,9 @@ final class EmbeddedGrpcPort {
 
     /** Returns its request. */
     static final String ECHO = "/test.Service/Echo";
+    /** Like {@link #ECHO}, but needs no authentication. */
+    static final String HEALTH = "/grpc.health.v1.Health/Check";
+
     /** Takes one request, and responds when the test does. */
     static final String UNARY = "/test.Service/Unary";
     /** Takes a stream of requests and responds when the test does. It accounts for its own responses. */
@@ -71,17 +75,23 @@ final class EmbeddedGrpcPort {
     private int lastPort;
 
     EmbeddedGrpcPort(Materializer materializer) {
+        this(materializer, Authenticator.DISABLED);
+    }
+
+    EmbeddedGrpcPort(Materializer materializer, Authenticator authenticator) {
         GrpcMethod.Handler echo = (request, connection, memory, ended) ->
                 CompletableFuture.completedFuture(responseOf(((HttpEntity.Strict) request.entity()).getData()));
         GrpcMethod.Handler manual = (request, connection, memory, ended) -> record(request.entity(), ended);
         transport = new GrpcTransport(
                 List.of(
                         new GrpcMethod(ECHO, false, false, echo),
+                        new GrpcMethod(HEALTH, false, false, echo),
                         new GrpcMethod(UNARY, false, false, manual),
                         new GrpcMethod(STREAM, true, true, manual)),
                 new GrpcTransport.Options(
                         MESSAGE_BYTES_MAX,
                         CALLS_MAX,
+                        authenticator,
                         this::trailersOf,
                         () -> responseMemoryScarce,
                         Runnable::run,

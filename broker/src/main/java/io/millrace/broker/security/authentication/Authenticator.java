@@ -1,0 +1,42 @@
+package io.millrace.broker.security.authentication;
+
+import io.millrace.broker.security.Session;
+import java.net.InetSocketAddress;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import javax.net.ssl.SSLSession;
+
+/** The check of a client's credentials. An implementation must be thread-safe and must not block. */
+@FunctionalInterface
+public interface Authenticator {
+    /** The authenticator of a broker without security. It ignores all credentials. */
+    Authenticator DISABLED = new Authenticator() {
+        @Override
+        public CompletionStage<Session> authenticate(
+                String authorization, Optional<SSLSession> tls, InetSocketAddress client) {
+            return CompletableFuture.completedFuture(Session.ANONYMOUS);
+        }
+
+        @Override
+        public boolean isEnabled() {
+            return false;
+        }
+    };
+
+    /**
+     * Identifies a client. The header takes precedence over the certificate, and an invalid header never falls back to
+     * the certificate. A connection must have at most one attempt in progress, so that it cannot guess in parallel.
+     *
+     * @param authorization the value of an HTTP {@code Authorization} header, or the empty string
+     * @param tls the TLS session, which has the client's certificate if the client sent one
+     * @return a stage that completes on any thread. It fails with NOT_AUTHENTICATED, AUTHENTICATION_UNAVAILABLE or
+     *     BROKER_NOT_READY, or with SESSION_EXPIRED if the certificate has expired since the TLS handshake.
+     */
+    CompletionStage<Session> authenticate(String authorization, Optional<SSLSession> tls, InetSocketAddress client);
+
+    /** Returns whether clients must authenticate. */
+    default boolean isEnabled() {
+        return true;
+    }
+}

@@ -1,0 +1,23 @@
+package io.millrace.broker.security.authentication;
+
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.Session;
+import io.millrace.protocol.security.Principal;
+import java.util.function.LongSupplier;
+
+/** A session that is valid until the client's certificate expires. */
+record CertificateSession(Principal principal, long notAfterMillis, LongSupplier wallClockMillis) implements Session {
+    static final String MECHANISM = "certificate";
+
+    @Override
+    public String mechanism() {
+        return MECHANISM;
+    }
+
+    @Override
+    public void checkValid() {
+        if (wallClockMillis.getAsLong() > notAfterMillis) {
+            throw new ApiError.SessionExpired("the client certificate has expired").asException();
+        }
+    }
+}
