@@ -4,16 +4,21 @@ import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.common.ThrottleTime;
+import io.millrace.client.common.TlsSettings;
 import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
+import io.millrace.client.internal.admin.DefaultSecurityAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
 import io.millrace.client.internal.network.ClientSettings;
@@ -23,6 +28,7 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.producer.DefaultProducer;
+import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.SystemTimers;
 import io.millrace.client.internal.util.Timers;
@@ -74,6 +80,7 @@ public final class MillraceClient implements AutoCloseable {
             ClientSettings settings,
             Function<HostPort, ManagedChannel> channels,
             ClusterIdPin pin,
+            ClientSecurity security,
             Executor executor,
             Timers timers,
             RandomGenerator random,
@@ -81,7 +88,8 @@ public final class MillraceClient implements AutoCloseable {
         this.settings = settings;
         this.timers = timers;
         this.random = random;
-        this.connections = new ConnectionPool(channels, settings.transport(), pin, executor, timers, random.nextInt());
+        this.connections =
+                new ConnectionPool(channels, settings.transport(), pin, security, executor, timers, random.nextInt());
         this.caller = new RetryingCaller(settings, connections, timers, random);
         this.onClose = onClose;
     }
@@ -227,6 +235,24 @@ public final class MillraceClient implements AutoCloseable {
     }
 
     /**
+     * Returns a client that manages users, ACLs and quotas.
+     *
+     * @return a security admin client, which need not be closed
+     */
+    public SecurityAdmin security() {
+        return new DefaultSecurityAdmin(settings, caller);
+    }
+
+    /**
+     * Returns how long brokers have delayed this client's requests because of its quota.
+     *
+     * @return the totals since the client was created, for all its producers, consumers and readers
+     */
+    public ThrottleTime throttleTime() {
+        return connections.throttleTime();
+    }
+
+    /**
      * Closes the consumers, then the producers, then the connections. The producers first wait until their records are
      * acknowledged or have failed. Other calls in progress fail with CLOSED.
      *
@@ -276,6 +302,8 @@ public final class MillraceClient implements AutoCloseable {
         private String rack = "";
         private String clusterId = "";
         private Transport transport = Transport.AUTO;
+        private @Nullable TlsSettings tls;
+        private @Nullable Credentials credentials;
 
         private Builder() {}
 
@@ -386,10 +414,33 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
+         * Enables TLS for all connections. By default, the client uses plaintext.
+         *
+         * @param newTls the certificates to trust and to present
+         * @return this builder
+         */
+        public Builder tls(TlsSettings newTls) {
+            tls = newTls;
+            return this;
+        }
+
+        /**
+         * Sets the password or token, which requires {@link #tls}. It takes precedence over a client certificate.
+         *
+         * @param newCredentials the credentials
+         * @return this builder
+         */
+        public Builder credentials(Credentials newCredentials) {
+            credentials = newCredentials;
+            return this;
+        }
+
+        /**
          * Creates the client. It connects when it is first used.
          *
          * @return the client, which the caller must close
-         * @throws IllegalArgumentException if a setting is out of range
+         * @throws IllegalArgumentException if a setting is out of range, a TLS file is unusable, or there are
+         *     credentials without TLS
          */
         public MillraceClient build() {
             ClientSettings settings = new ClientSettings(
@@ -403,12 +454,14 @@ public final class MillraceClient implements AutoCloseable {
                     transport);
             // The pool is unbounded, so that a callback that waits for another call cannot block that call.
             ExecutorService executor = ClientThreads.pool();
+            ClientSecurity security = ClientSecurity.of(tls, credentials, executor);
             SystemTimers timers = new SystemTimers(executor);
             ClusterIdPin pin = new ClusterIdPin(clusterId);
             return new MillraceClient(
                     settings,
-                    address -> open(address, executor, pin),
+                    address -> open(address, executor, pin, security),
                     pin,
+                    security,
                     executor,
                     timers,
                     // Random is thread-safe, unlike most other generators.
@@ -419,9 +472,9 @@ public final class MillraceClient implements AutoCloseable {
                     });
         }
 
-        private static ManagedChannel open(HostPort address, ExecutorService executor, ClusterIdPin pin) {
-            return NettyChannelBuilder.forAddress(address.host(), address.port())
-                    .usePlaintext()
+        private static ManagedChannel open(
+                HostPort address, ExecutorService executor, ClusterIdPin pin, ClientSecurity security) {
+            return security.applyTo(NettyChannelBuilder.forAddress(address.host(), address.port()))
                     .intercept(pin)
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())

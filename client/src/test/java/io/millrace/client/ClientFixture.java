@@ -8,6 +8,7 @@ import io.millrace.client.common.Transport;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import java.time.Duration;
 import java.util.Random;
@@ -65,6 +66,7 @@ public final class ClientFixture implements AutoCloseable {
                             .build();
                 },
                 new ClusterIdPin(""),
+                ClientSecurity.PLAINTEXT,
                 threads,
                 timers,
                 new Random(1),

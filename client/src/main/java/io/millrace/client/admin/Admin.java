@@ -14,7 +14,8 @@ import java.util.SortedMap;
  * client's timeout.
  *
  * <p>Methods fail with a {@link MillraceException}. Besides the errors that a method lists, these common errors are
- * possible: CONNECTION_FAILED, CONNECTION_LOST, NO_RESPONSE, CONTROLLER_UNAVAILABLE, CLOSED and INTERRUPTED.
+ * possible: CONNECTION_FAILED, CONNECTION_LOST, NO_RESPONSE, CONTROLLER_UNAVAILABLE, CLOSED and INTERRUPTED; and with
+ * security TLS_HANDSHAKE_FAILED, NOT_AUTHENTICATED and NOT_AUTHORIZED.
  *
  * <p>A change that is not idempotent is retried only if it was certainly not applied. Otherwise the call fails with
  * {@link MillraceException#isOutcomeUnknown()}; list or describe the resource to find out what happened.

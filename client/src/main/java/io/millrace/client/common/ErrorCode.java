@@ -77,6 +77,22 @@ public enum ErrorCode {
     INCONSISTENT_CLUSTER_ID(Effect.NOT_APPLIED),
     /** The broker denied the operation. Metadata: {@code operation}, {@code resource_type}, {@code resource}. */
     NOT_AUTHORIZED(Effect.REFUSED),
+    /** The credentials are missing or invalid. A wrong password and an unknown user get the same error. */
+    NOT_AUTHENTICATED(Effect.REFUSED),
+    /** The credentials of an open connection are no longer valid. The client reconnects with its current ones. */
+    SESSION_EXPIRED(Effect.NOT_APPLIED),
+    /**
+     * The broker cannot check the credentials now, or the client's token supplier has failed. Metadata:
+     * {@code problem}.
+     */
+    AUTHENTICATION_UNAVAILABLE(Effect.NOT_APPLIED),
+    /** The operation requires {@code millrace.security.enabled}. */
+    SECURITY_DISABLED(Effect.REFUSED),
+    /**
+     * The principal has reached its connection quota, or its rate quota would delay the request beyond the deadline.
+     * Metadata: {@code quota}, {@code limit}.
+     */
+    QUOTA_EXCEEDED(Effect.NOT_APPLIED),
     /**
      * The partition has no leader, because an election is in progress or a majority of its replicas is down. Metadata:
      * {@code topic}, {@code partition}.
@@ -150,9 +166,22 @@ public enum ErrorCode {
     GROUP_FULL(Effect.REFUSED),
     /** The coordinator has reached its group limit. Delete unused groups. Metadata: {@code group}, {@code limit}. */
     TOO_MANY_GROUPS(Effect.REFUSED),
+    /** The user does not exist. Metadata: {@code user}. */
+    UNKNOWN_USER(Effect.REFUSED),
+    /** A user with this name already exists. Metadata: {@code user}. */
+    USER_ALREADY_EXISTS(Effect.REFUSED),
+    /** The change would leave no super user. Metadata: {@code user}. */
+    LAST_SUPER_USER(Effect.REFUSED),
 
     /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
     CONNECTION_FAILED(Effect.NOT_APPLIED),
+    /**
+     * The TLS handshake with every known broker failed for a reason that a retry cannot fix. Metadata: {@code address},
+     * and {@code problem}, which is {@code untrusted_certificate}, {@code expired_certificate}, {@code wrong_host},
+     * {@code client_certificate_rejected}, {@code handshake_rejected}, {@code tls_required} or
+     * {@code tls_not_supported}.
+     */
+    TLS_HANDSHAKE_FAILED(Effect.REFUSED),
     /** The connection broke after the request was sent and before the response arrived. Metadata: {@code address}. */
     CONNECTION_LOST(Effect.UNKNOWN),
     /** The request was sent, but no response arrived before the timeout. Metadata: {@code address}. */
@@ -214,10 +243,11 @@ public enum ErrorCode {
     /**
      * Returns whether the error concerns one broker or the connection to it, so that another broker may succeed.
      *
-     * @return true for connection errors, timeouts and a broker of another cluster
+     * @return true for connection errors, failed TLS handshakes, timeouts and a broker of another cluster
      */
     public boolean isConnectionError() {
         return this == CONNECTION_FAILED
+                || this == TLS_HANDSHAKE_FAILED
                 || this == CONNECTION_LOST
                 || this == NO_RESPONSE
                 || this == INCONSISTENT_CLUSTER_ID;

@@ -193,6 +193,7 @@ final class AssignedPartitions {
         for (PartitionFetcher fetcher : fetchers.values()) {
             MillraceException failure = failureOf.apply(fetcher);
             if (failure != null) {
+                fetcher.onFailureReported(failure);
                 throw ClientErrors.withCallerStack(failure);
             }
         }

@@ -8,6 +8,7 @@ import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.internal.consumer.GroupMembership.TopicIdPartition;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryRules;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
@@ -71,6 +72,7 @@ final class GroupMember {
 
     private int consecutiveFailures;
     private @Nullable MillraceException failure;
+    private long rejoinAtNanos;
 
     /** The committed offsets of partitions that are assigned but not started. */
     private final Map<TopicIdPartition, OptionalLong> startOffsets = new HashMap<>();
@@ -94,6 +96,7 @@ final class GroupMember {
         this.timers = timers;
         this.random = random;
         this.onChange = onChange;
+        this.rejoinAtNanos = timers.nanoTime();
         this.session = new SessionClock(settings, clientSettings.attemptTimeout(), timers.nanoTime());
     }
 
@@ -118,8 +121,9 @@ final class GroupMember {
     void onPoll() {
         boolean rejoined = false;
         synchronized (this) {
-            session.onPoll(timers.nanoTime());
-            if (membership == null && subscriptions.current() != null && failure == null) {
+            long now = timers.nanoTime();
+            session.onPoll(now);
+            if (membership == null && subscriptions.current() != null && failure == null && now - rejoinAtNanos >= 0) {
                 join();
                 rejoined = true;
             }
@@ -184,11 +188,14 @@ final class GroupMember {
 
     /**
      * Clears INSTANCE_ID_IN_USE after it was reported, so that the next poll joins again. The id may belong to a killed
-     * predecessor of this process, whose session will expire.
+     * predecessor of this process, whose session will expire. A denial is cleared too, but delays the next join.
      */
     synchronized void onFailureReported() {
         if (failure != null && failure.errorCode() == ErrorCode.INSTANCE_ID_IN_USE) {
             failure = null;
+        } else if (failure != null && RetryRules.isAccessDenied(failure)) {
+            failure = null;
+            rejoinAtNanos = timers.nanoTime() + RetryRules.ACCESS_DENIED_BACKOFF.toNanos();
         }
     }
 
@@ -411,7 +418,7 @@ final class GroupMember {
         Futures.onComplete(
                 requests.fetchStartOffsets(member.memberId(), epoch, missing),
                 offsets -> onStartOffsets(member, epoch, offsets),
-                error -> retryStartOffsets(member));
+                error -> retryStartOffsets(member, error));
     }
 
     /**
@@ -432,8 +439,18 @@ final class GroupMember {
     }
 
     /** Retries after any error. If the member was fenced, a heartbeat will detect that. */
-    private void retryStartOffsets(GroupMembership member) {
-        timers.schedule(clientSettings.retryPolicy().backoff(2, random), () -> {
+    private void retryStartOffsets(GroupMembership member, MillraceException error) {
+        Duration backoff = clientSettings.retryPolicy().backoff(2, random);
+        if (RetryRules.isAccessDenied(error)) {
+            backoff = RetryRules.ACCESS_DENIED_BACKOFF;
+            synchronized (this) {
+                if (member == membership) {
+                    subscriptions.onAccessDenied(error);
+                }
+            }
+            onChange.run();
+        }
+        timers.schedule(backoff, () -> {
             synchronized (this) {
                 if (member != membership) {
                     return;

@@ -15,6 +15,7 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.RecordCursor;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -33,6 +34,8 @@ import org.jspecify.annotations.Nullable;
  *        └────────────────────────────────────────────┤ out of range: reset the offset
  *                                                     └──▶ failed, until the application seeks
  * </pre>
+ *
+ * <p>If access is denied, the fetcher reports the error once, backs off and tries again.
  */
 final class PartitionFetcher {
     /** The consumer that owns the fetcher. */
@@ -170,6 +173,20 @@ final class PartitionFetcher {
         return paused || !buffered.isEmpty() ? null : failure;
     }
 
+    /** Records that the application has received the error. */
+    void onFailureReported(MillraceException reported) {
+        long requestGeneration;
+        synchronized (this) {
+            if (!reported.equals(failure) || !RetryRules.isAccessDenied(reported)) {
+                return;
+            }
+            failure = null;
+            busy = true;
+            requestGeneration = generation;
+        }
+        timers.schedule(RetryRules.ACCESS_DENIED_BACKOFF, () -> onBackoffElapsed(requestGeneration));
+    }
+
     /** Like {@link #failure}, but returns each error only once. */
     synchronized @Nullable MillraceException takeNewFailure() {
         MillraceException current = failure();
@@ -194,7 +211,8 @@ final class PartitionFetcher {
     }
 
     /** Returns the next buffered record, or null if there is none. */
-    @Nullable ConsumerRecord take() {
+    @Nullable
+    ConsumerRecord take() {
         ConsumerRecord taken;
         synchronized (this) {
             taken = takeIfActive();
@@ -390,7 +408,9 @@ final class PartitionFetcher {
                     || error.isRetriable()
                     || (owner.isAssignedByGroup() && RetryRules.mayBeStaleMetadata(error))) {
                 consecutiveFailures++;
-                backoff = retryPolicy.backoff(consecutiveFailures, random);
+                backoff = Collections.max(List.of(
+                        retryPolicy.backoff(consecutiveFailures, random),
+                        error.retryDelay().orElse(Duration.ZERO)));
             } else {
                 busy = false;
                 failure = error;

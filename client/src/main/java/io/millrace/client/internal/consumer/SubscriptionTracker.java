@@ -23,7 +23,8 @@ final class SubscriptionTracker {
     private boolean needsSending;
 
     /** Returns null if the member is not subscribed. */
-    @Nullable TopicSubscription current() {
+    @Nullable
+    TopicSubscription current() {
         return current;
     }
 
@@ -68,8 +69,9 @@ final class SubscriptionTracker {
      * @return whether the error was handled, so that the member can continue
      */
     boolean handleRejection(TopicSubscription sent, MillraceException error) {
-        boolean invalid =
-                error.errorCode() == ErrorCode.INVALID_REQUEST || error.errorCode() == ErrorCode.INVALID_TOPIC_NAME;
+        boolean invalid = error.errorCode() == ErrorCode.INVALID_REQUEST
+                || error.errorCode() == ErrorCode.INVALID_TOPIC_NAME
+                || error.errorCode() == ErrorCode.NOT_AUTHORIZED;
         if (!invalid || accepted == null || sent.equals(accepted)) {
             return false;
         }
@@ -80,8 +82,14 @@ final class SubscriptionTracker {
         return true;
     }
 
+    /** Records that the member may not read the offsets of its subscription. It is reported like a rejected change. */
+    void onAccessDenied(MillraceException error) {
+        rejection = error;
+    }
+
     /** Returns the error for a rejected change once, and otherwise null. */
-    @Nullable MillraceException takeRejection() {
+    @Nullable
+    MillraceException takeRejection() {
         MillraceException error = rejection;
         rejection = null;
         return error;

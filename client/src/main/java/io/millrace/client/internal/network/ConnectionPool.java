@@ -6,9 +6,12 @@ import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.ThrottleTime;
 import io.millrace.client.common.Transport;
+import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -23,9 +26,12 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The client's connections, one per broker. A connection is opened on first use and shared by all calls. The pool also
@@ -35,6 +41,8 @@ import org.jspecify.annotations.Nullable;
  * call to a failed broker, so that a restarted broker is used immediately.
  */
 public final class ConnectionPool implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ConnectionPool.class);
+
     /** How long after a failure a broker is used only as a last resort. */
     private static final long AVOID_AFTER_FAILURE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -44,6 +52,9 @@ public final class ConnectionPool implements AutoCloseable {
     private final TransportFactory transports;
     private final ConcurrentMap<HostPort, Connection> byAddress = new ConcurrentHashMap<>();
     private final AtomicInteger nextIndex;
+    private final boolean authenticatesByCertificate;
+    private final LongAdder produceThrottleMillis = new LongAdder();
+    private final LongAdder fetchThrottleMillis = new LongAdder();
     private volatile @Nullable HostPort lastReachable;
     private volatile boolean closed;
 
@@ -52,6 +63,7 @@ public final class ConnectionPool implements AutoCloseable {
      *
      * @param channelFactory opens a channel to an address without blocking
      * @param pin the cluster id pin that the channels use too
+     * @param security the TLS configuration and credentials that the channels use too
      * @param executor runs response callbacks, which may block
      * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
      */
@@ -59,13 +71,15 @@ public final class ConnectionPool implements AutoCloseable {
             Function<HostPort, ManagedChannel> channelFactory,
             Transport transport,
             ClusterIdPin pin,
+            ClientSecurity security,
             Executor executor,
             Timers timers,
             int firstIndex) {
         this.channelFactory = channelFactory;
         this.executor = executor;
         this.timers = timers;
-        this.transports = new TransportFactory(transport, pin, executor, timers);
+        this.transports = new TransportFactory(transport, pin, security, executor, timers);
+        this.authenticatesByCertificate = security.tls() != null && security.credentials() == null;
         this.nextIndex = new AtomicInteger(firstIndex & 0xffff);
     }
 
@@ -98,6 +112,7 @@ public final class ConnectionPool implements AutoCloseable {
             public void onError(Throwable thrown) {
                 MillraceException failure = StatusTranslator.translate(thrown, address, sent.isSent());
                 recordReachability(address, connection, !failure.errorCode().isConnectionError());
+                onSecurityFailure(connection, failure);
                 response.completeExceptionally(failure);
             }
 
@@ -121,7 +136,12 @@ public final class ConnectionPool implements AutoCloseable {
      * @return the response, or a {@link MillraceException} that indicates whether the request was sent
      */
     public CompletableFuture<ProduceResponse> produce(HostPort address, ProduceRequest request, Duration timeout) {
-        return sendOnStream(address, connection -> connection.produce, request, timeout);
+        return sendOnStream(
+                address,
+                connection -> connection.produce,
+                request,
+                timeout,
+                response -> produceThrottleMillis.add(response.getThrottleMillis()));
     }
 
     /**
@@ -129,14 +149,20 @@ public final class ConnectionPool implements AutoCloseable {
      * must not block.
      */
     public CompletableFuture<FetchResponse> fetch(HostPort address, FetchRequest request, Duration timeout) {
-        return sendOnStream(address, connection -> connection.fetch, request, timeout);
+        return sendOnStream(
+                address,
+                connection -> connection.fetch,
+                request,
+                timeout,
+                response -> fetchThrottleMillis.add(response.getThrottleMillis()));
     }
 
     private <ReqT, RespT> CompletableFuture<RespT> sendOnStream(
             HostPort address,
             Function<Connection, StreamSlot<ReqT, RespT, ?, ?>> slot,
             ReqT request,
-            Duration timeout) {
+            Duration timeout,
+            Consumer<RespT> onResponse) {
         if (closed) {
             return CompletableFuture.failedFuture(RetryingCaller.closedError());
         }
@@ -147,7 +173,37 @@ public final class ConnectionPool implements AutoCloseable {
                         address,
                         reachable -> recordReachability(address, connection, reachable),
                         request,
-                        timeout);
+                        timeout)
+                .whenComplete((response, thrown) -> {
+                    if (thrown == null) {
+                        onResponse.accept(response);
+                    } else {
+                        onSecurityFailure(connection, Futures.unwrap(thrown));
+                    }
+                });
+    }
+
+    /**
+     * Makes the next gRPC call open a new connection, with the current certificate files, if the failure may be due to
+     * the old one. gRPC would also report a failed handshake again without repeating it. Calls in progress continue.
+     */
+    private void onSecurityFailure(Connection connection, MillraceException failure) {
+        ErrorCode code = failure.errorCode();
+        boolean sessionEnded = code == ErrorCode.SESSION_EXPIRED || code == ErrorCode.NOT_AUTHENTICATED;
+        if (code == ErrorCode.TLS_HANDSHAKE_FAILED || (sessionEnded && authenticatesByCertificate)) {
+            connection.channel.enterIdle();
+        }
+        // If no broker is reachable, the caller gets the error instead.
+        if (code == ErrorCode.TLS_HANDSHAKE_FAILED && lastReachable != null && !connection.tlsFailureLogged) {
+            connection.tlsFailureLogged = true;
+            LOG.warn("Avoiding a broker: {}", failure.getMessage());
+        }
+    }
+
+    /** Returns the delays that the responses so far have reported. */
+    public ThrottleTime throttleTime() {
+        return new ThrottleTime(
+                Duration.ofMillis(produceThrottleMillis.sum()), Duration.ofMillis(fetchThrottleMillis.sum()));
     }
 
     Executor executor() {
@@ -216,6 +272,7 @@ public final class ConnectionPool implements AutoCloseable {
     private void recordReachability(HostPort address, Connection connection, boolean reachable) {
         if (reachable) {
             connection.failedAtNanos = null;
+            connection.tlsFailureLogged = false;
             lastReachable = address;
         } else {
             connection.failedAtNanos = timers.nanoTime();
@@ -225,6 +282,7 @@ public final class ConnectionPool implements AutoCloseable {
     private final class Connection {
         final ManagedChannel channel;
         volatile @Nullable Long failedAtNanos;
+        volatile boolean tlsFailureLogged;
         final StreamSlot<ProduceRequest, ProduceResponse, ?, ?> produce = new StreamSlot<>(RequestStream.Kind.PRODUCE);
         final StreamSlot<FetchRequest, FetchResponse, ?, ?> fetch = new StreamSlot<>(RequestStream.Kind.FETCH);
 

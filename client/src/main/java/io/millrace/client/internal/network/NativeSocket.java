@@ -4,6 +4,8 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import io.millrace.client.common.HostPort;
+import io.millrace.client.internal.security.ClientTls;
+import io.millrace.client.internal.security.TlsErrors;
 import io.millrace.protocol.NativeHandshake;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.v1.NativeHandshakeRequest;
@@ -17,9 +19,14 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLSocket;
 import jdk.net.ExtendedSocketOptions;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A blocking socket that sends and receives the frames of the native protocol ({@code native.proto}). One thread may
@@ -35,25 +42,34 @@ final class NativeSocket implements Closeable {
     private static final int KEEP_ALIVE_INTERVAL_SECONDS = 10;
     private static final int KEEP_ALIVE_PROBES = 3;
 
+    /** The content type of a TLS alert record (RFC 8446, 5.1). */
+    private static final int TLS_ALERT = 0x15;
+
+    private final HostPort address;
+    /** The TCP socket, also if TLS is layered over it. */
     private final Socket socket;
+    /** The TLS socket, or else the TCP socket. */
+    private final Socket outer;
+
     private final DataInputStream in;
     private final DataOutputStream out;
 
-    private NativeSocket(Socket socket) throws IOException {
+    private NativeSocket(HostPort address, Socket socket, Socket outer) throws IOException {
+        this.address = address;
         this.socket = socket;
-        this.in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), READ_BUFFER_BYTES));
-        this.out = new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), WRITE_BUFFER_BYTES));
+        this.outer = outer;
+        this.in = new DataInputStream(new BufferedInputStream(outer.getInputStream(), READ_BUFFER_BYTES));
+        this.out = new DataOutputStream(new BufferedOutputStream(outer.getOutputStream(), WRITE_BUFFER_BYTES));
     }
 
-    /** Resolves the address and connects. The timeout also applies to each read of the handshake. */
-    static NativeSocket connect(HostPort address, Duration timeout) throws IOException {
-        Socket socket = new Socket();
+    /** Resolves the address and connects. Without {@code tls}, the connection uses plaintext. */
+    static NativeSocket connect(HostPort address, @Nullable ClientTls tls, Duration timeout) throws IOException {
+        Socket socket = tls == null ? new Socket() : new BufferedSocket();
         try {
             socket.setTcpNoDelay(true);
             enableKeepAlive(socket);
-            socket.setSoTimeout((int) timeout.toMillis());
             socket.connect(new InetSocketAddress(address.host(), address.port()), (int) timeout.toMillis());
-            return new NativeSocket(socket);
+            return new NativeSocket(address, socket, tls == null ? socket : tls.newSocket(socket, address));
         } catch (IOException | RuntimeException e) {
             socket.close();
             throw e;
@@ -71,20 +87,47 @@ final class NativeSocket implements Closeable {
     }
 
     /**
-     * Performs the handshake. Later reads have no timeout.
+     * Performs the TLS handshake, if any, and the native one. The request is sent only to a verified broker.
      *
+     * @param timeout the limit for both handshakes together. Later reads have no timeout
      * @throws ProtocolException if the peer responds in another protocol
      */
-    NativeHandshakeResponse handshake(NativeHandshakeRequest request) throws IOException {
+    NativeHandshakeResponse handshake(NativeHandshakeRequest request, Duration timeout) throws IOException {
+        CompletableFuture<Boolean> inTime = new CompletableFuture<>();
+        var unused = inTime.completeOnTimeout(false, timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .thenAccept(completed -> {
+                    if (!completed) {
+                        close();
+                    }
+                });
+        try {
+            NativeHandshakeResponse response = exchange(request);
+            if (inTime.complete(true)) {
+                return response;
+            }
+        } catch (IOException e) {
+            if (inTime.complete(true)) {
+                throw e;
+            }
+        }
+        throw new SocketTimeoutException("the handshake timed out after " + timeout.toMillis() + " ms");
+    }
+
+    private NativeHandshakeResponse exchange(NativeHandshakeRequest request) throws IOException {
+        if (outer instanceof SSLSocket tls) {
+            tls.startHandshake();
+        }
         out.writeInt(NativeHandshake.MAGIC);
         write(request);
         flush();
-        if (in.readInt() != NativeHandshake.MAGIC) {
+        int magic = in.readInt();
+        if (magic >>> 24 == TLS_ALERT && !(outer instanceof SSLSocket)) {
+            throw TlsErrors.tlsRequired(address);
+        }
+        if (magic != NativeHandshake.MAGIC) {
             throw new ProtocolException("it responded in another protocol");
         }
-        NativeHandshakeResponse response = read(NativeHandshakeResponse.parser(), NativeHandshake.BYTES_MAX);
-        socket.setSoTimeout(0);
-        return response;
+        return read(NativeHandshakeResponse.parser(), NativeHandshake.BYTES_MAX);
     }
 
     /**
@@ -109,6 +152,9 @@ final class NativeSocket implements Closeable {
 
     /** Writes one frame, which may stay buffered until {@link #flush}. */
     void write(MessageLite message) throws IOException {
+        if (socket instanceof BufferedSocket buffered) {
+            buffered.cork();
+        }
         out.writeInt(message.getSerializedSize());
         for (ByteBuffer part : ByteStrings.encode(message)) {
             out.write(part.array(), part.arrayOffset() + part.position(), part.remaining());
@@ -117,8 +163,15 @@ final class NativeSocket implements Closeable {
 
     void flush() throws IOException {
         out.flush();
+        if (socket instanceof BufferedSocket buffered) {
+            buffered.uncork();
+        }
     }
 
+    /**
+     * Closes the TCP socket, which never blocks. Closing the TLS socket would wait for a write in progress. The broker
+     * does not need TLS's close_notify, because it detects a truncated frame by its length.
+     */
     @Override
     public void close() {
         try {

@@ -8,6 +8,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.v1.Error;
+import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
@@ -39,6 +40,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Each request succeeds or fails individually. A request that times out also ends the stream, unless a later request
  * has received a response. In that case only its own partition is stuck.
+ *
+ * <p>After SESSION_EXPIRED, the stream accepts no more requests. It closes once the pending ones have their responses,
+ * so that the outcome of each is known.
  */
 final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     /**
@@ -52,6 +56,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
      * @param parser parses responses; their {@code bytes} fields may alias the input
      * @param message wraps a request with its correlation id and timeout
      * @param idOf extracts the correlation id from a response
+     * @param errorOf extracts the error from a response, or the default instance if it has none
      * @param completer completes or fails the request's future from a response
      * @param completesInline whether futures complete on the I/O thread; their callbacks must then be short and must
      *     not block
@@ -63,6 +68,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
             Parser<InT> parser,
             Message<ReqT, OutT> message,
             ToLongFunction<InT> idOf,
+            Function<InT, Error> errorOf,
             BiConsumer<InT, CompletableFuture<RespT>> completer,
             boolean completesInline,
             boolean extendsTimeout) {
@@ -80,6 +86,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
                                 .setRequest(request)
                                 .build(),
                         ProduceStreamResponse::getCorrelationId,
+                        ProduceStreamResponse::getError,
                         (result, future) ->
                                 complete(future, result.hasResponse(), result.getResponse(), result.getError()),
                         false,
@@ -94,6 +101,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
                         .setRequest(request)
                         .build(),
                 FetchStreamResponse::getCorrelationId,
+                FetchStreamResponse::getError,
                 (result, future) -> complete(future, result.hasResponse(), result.getResponse(), result.getError()),
                 true,
                 true);
@@ -143,6 +151,8 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     private long timerAtNanos;
     private boolean timerArmed;
     private @Nullable MillraceException endCause;
+    /** The SESSION_EXPIRED error, once a request has failed with it. */
+    private @Nullable MillraceException expiry;
 
     /** Opens the transport of a stream. */
     @FunctionalInterface
@@ -202,7 +212,7 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
         CompletableFuture<RespT> result = new CompletableFuture<>();
         StreamTransport<OutT> openTransport;
         synchronized (this) {
-            MillraceException end = endCause;
+            MillraceException end = endCause == null ? expiry : endCause;
             if (end != null) {
                 return CompletableFuture.failedFuture(errorForUnsent(end));
             }
@@ -228,7 +238,11 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
 
     /** Returns whether the stream has ended and accepts no more requests. */
     synchronized boolean hasEnded() {
-        return endCause != null;
+        return endCause != null || expiry != null;
+    }
+
+    private synchronized boolean hasResponded() {
+        return lastRespondedId > 0;
     }
 
     private synchronized boolean isSent() {
@@ -239,9 +253,10 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
 
     private void onStreamError(Throwable thrown) {
         MillraceException failure = StatusTranslator.translate(thrown, address, isSent());
+        boolean rejectedAtStart = RetryRules.rejectsConnection(failure) && !hasResponded();
         end(
                 failure,
-                request -> errorForPending(request, failure),
+                request -> rejectedAtStart ? failure : errorForPending(request, failure),
                 !failure.errorCode().isConnectionError());
     }
 
@@ -302,14 +317,28 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     private void end(
             MillraceException failure, Function<Pending<RespT>, MillraceException> errorForPending, boolean reachable) {
         List<Pending<RespT>> inFlight;
+        boolean expired;
         synchronized (this) {
+            expired = expiry != null;
             endCause = failure;
             inFlight = List.copyOf(pending.values());
             pending.clear();
         }
-        onReachability.accept(reachable);
+        if (!expired) { // Either side closes an expired stream, which says nothing about the broker's health.
+            onReachability.accept(reachable);
+        }
         inFlight.forEach(request ->
                 executor.execute(() -> request.result().completeExceptionally(errorForPending.apply(request))));
+    }
+
+    private void closeIfExpiredAndDrained() {
+        StreamTransport<OutT> drained;
+        synchronized (this) {
+            drained = expiry != null && pending.isEmpty() ? transport : null;
+        }
+        if (drained != null) {
+            drained.cancel("the session has expired");
+        }
     }
 
     // ------------------------------------------------------------------------------------------------------- timeouts
@@ -365,6 +394,8 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
         expired.forEach(request -> executor.execute(() -> request.result().completeExceptionally(responseTimedOut())));
         if (streamTimedOut) {
             abortOnTimeout();
+        } else {
+            closeIfExpiredAndDrained();
         }
     }
 
@@ -400,14 +431,23 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     private final class ResponseObserver implements StreamObserver<InT> {
         @Override
         public void onNext(InT message) {
+            Error error = kind.errorOf().apply(message);
             Pending<RespT> request;
+            boolean expired;
             synchronized (RequestStream.this) {
+                if (error.getReason() == ErrorReason.SESSION_EXPIRED) {
+                    expiry = StatusTranslator.translate(error);
+                }
+                expired = expiry != null;
                 long id = kind.idOf().applyAsLong(message);
                 request = pending.remove(id);
                 if (request != null) {
                     lastRespondedId = Math.max(lastRespondedId, id);
                     lastResponseNanos = System.nanoTime();
                 }
+            }
+            if (expired) {
+                closeIfExpiredAndDrained();
             }
             if (request == null) {
                 return; // the request already timed out

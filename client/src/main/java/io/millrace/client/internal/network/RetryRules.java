@@ -15,11 +15,38 @@ public final class RetryRules {
      */
     private static final int UNKNOWN_TOPIC_ATTEMPTS_MAX = 3;
 
+    /** How long a consumer waits before it repeats a request for which it has reported that access is denied. */
+    public static final Duration ACCESS_DENIED_BACKOFF = Duration.ofSeconds(1);
+
     private RetryRules() {}
 
     /** Returns whether the error may be caused by stale metadata, on the broker or on the client. */
     public static boolean mayBeStaleMetadata(MillraceException failure) {
         return failure.errorCode() == ErrorCode.UNKNOWN_TOPIC || failure.errorCode() == ErrorCode.UNKNOWN_PARTITION;
+    }
+
+    /** Returns whether the error can reject a new connection or stream, before the broker reads any request from it. */
+    static boolean rejectsConnection(MillraceException failure) {
+        return switch (failure.errorCode()) {
+            case TLS_HANDSHAKE_FAILED, NOT_AUTHENTICATED, AUTHENTICATION_UNAVAILABLE, QUOTA_EXCEEDED -> true;
+            default -> false;
+        };
+    }
+
+    /** Returns whether the error is final for a request, but an administrator can fix it while the client runs. */
+    public static boolean isAccessDenied(MillraceException failure) {
+        return switch (failure.errorCode()) {
+            case TLS_HANDSHAKE_FAILED, NOT_AUTHENTICATED, NOT_AUTHORIZED -> true;
+            default -> false;
+        };
+    }
+
+    /** Returns whether the error suggests that the broker which returned it no longer leads the partition. */
+    static boolean leaderMayHaveChanged(MillraceException failure) {
+        return switch (failure.errorCode()) {
+            case OVERLOADED, QUOTA_EXCEEDED, SESSION_EXPIRED, AUTHENTICATION_UNAVAILABLE -> false;
+            default -> failure.isRetriable() || mayBeStaleMetadata(failure);
+        };
     }
 
     /**
@@ -42,7 +69,10 @@ public final class RetryRules {
             Duration remaining,
             RandomGenerator random) {
         // Another replica may take over from a failed one. If none does before the deadline, the caller gets the error.
-        boolean isTransient = failure.isRetriable() || failure.errorCode() == ErrorCode.REPLICA_FAILED;
+        // After a failed TLS handshake, the caller retries only while it knows another broker.
+        boolean isTransient = failure.isRetriable()
+                || failure.errorCode() == ErrorCode.REPLICA_FAILED
+                || failure.errorCode() == ErrorCode.TLS_HANDSHAKE_FAILED;
         boolean retriable = mayBeStaleMetadata(failure)
                 ? consecutiveFailures < UNKNOWN_TOPIC_ATTEMPTS_MAX
                 : isTransient && (idempotent || !failure.isOutcomeUnknown());

@@ -13,6 +13,7 @@ import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.ProduceResponse;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -251,6 +252,8 @@ public final class RetryingCaller implements AutoCloseable {
         private boolean hintFollowed;
         private @Nullable HostPort hintedLeader;
         private @Nullable HostPort lastAddress;
+        /** The brokers with which a TLS handshake has failed. This call prefers any other broker. */
+        private final Map<HostPort, MillraceException> tlsFailures = new HashMap<>();
 
         Attempts(Request<ReqT, RespT> request) {
             this.request = request;
@@ -273,7 +276,9 @@ public final class RetryingCaller implements AutoCloseable {
 
         private void attempt() {
             Duration timeout = attemptTimeout();
-            HostPort address = chooseBroker();
+            HostPort preferred = chooseBroker();
+            List<HostPort> others = tlsFailures.containsKey(preferred) ? withoutTlsFailure() : List.of();
+            HostPort address = others.isEmpty() ? preferred : connections.pick(others, lastAddress);
             lastAddress = address;
             Futures.onComplete(
                     exchangeWith(address, timeout),
@@ -348,6 +353,12 @@ public final class RetryingCaller implements AutoCloseable {
             return connections.pick(metadata.addresses(), lastAddress);
         }
 
+        private List<HostPort> withoutTlsFailure() {
+            return metadata.addresses().stream()
+                    .filter(address -> !tlsFailures.containsKey(address))
+                    .toList();
+        }
+
         private Optional<HostPort> replicaAddress(Route.Replica replica) {
             String topic = replica.topic();
             int partition = replica.partition();
@@ -371,10 +382,12 @@ public final class RetryingCaller implements AutoCloseable {
             consecutiveFailures = failure.errorCode() == lastErrorCode ? consecutiveFailures + 1 : 1;
             lastErrorCode = failure.errorCode();
             onAttemptEnded(failure);
+            if (failure.errorCode() == ErrorCode.TLS_HANDSHAKE_FAILED) {
+                tlsFailures.put(address, failure);
+            }
             if (request.route() instanceof Route.Leader leader) {
                 followHint(address, failure);
-                boolean leaderMayHaveChanged = failure.isRetriable() || RetryRules.mayBeStaleMetadata(failure);
-                if (leaderMayHaveChanged && failure.errorCode() != ErrorCode.OVERLOADED) {
+                if (RetryRules.leaderMayHaveChanged(failure)) {
                     metadata.onPartitionError(leader.topic(), leader.partition(), address, failure);
                 }
             }
@@ -415,9 +428,12 @@ public final class RetryingCaller implements AutoCloseable {
 
         /**
          * Returns whether every address was tried and none has ever responded. A wrong address is then more likely than
-         * an outage that is worth waiting for.
+         * an outage that is worth waiting for. The same holds if the TLS handshake has failed with every broker.
          */
         private boolean isClusterUnreachable(MillraceException failure) {
+            if (failure.errorCode() == ErrorCode.TLS_HANDSHAKE_FAILED) {
+                return withoutTlsFailure().isEmpty();
+            }
             return failure.errorCode() == ErrorCode.CONNECTION_FAILED
                     && connections.haveAllFailed(metadata.addresses())
                     && elapsed().compareTo(settings.firstContactTimeout()) >= 0;
@@ -427,6 +443,9 @@ public final class RetryingCaller implements AutoCloseable {
             String message = String.valueOf(failure.getMessage());
             if (failures == 1 || !failure.isRetriable()) {
                 return message;
+            }
+            if (!tlsFailures.isEmpty() && failure.errorCode().isConnectionError()) {
+                message += "; " + tlsFailures.values().iterator().next().getMessage();
             }
             return message + " (gave up after " + failures + " attempts in "
                     + Math.max(1, elapsed().toMillis()) + " ms)";

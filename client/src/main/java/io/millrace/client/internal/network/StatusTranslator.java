@@ -9,6 +9,7 @@ import io.grpc.protobuf.StatusProto;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.security.TlsErrors;
 import io.millrace.protocol.v1.Error;
 import java.net.ConnectException;
 import java.net.UnknownHostException;
@@ -50,7 +51,9 @@ public final class StatusTranslator {
             }
         }
         if (info == null || !info.getDomain().equals(DOMAIN)) {
-            return withoutDetails(status, address, sent, thrown);
+            return TlsErrors.diagnose(thrown, address)
+                    .filter(failure -> !sent)
+                    .orElseGet(() -> withoutDetails(status, address, sent, thrown));
         }
         ErrorCode errorCode = errorCodeNamed(info.getReason(), status.getCode());
         return new MillraceException(

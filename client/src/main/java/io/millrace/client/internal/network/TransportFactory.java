@@ -13,6 +13,8 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.Transport;
+import io.millrace.client.internal.security.ClientSecurity;
+import io.millrace.client.internal.security.TlsErrors;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.NativeHandshake;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
@@ -26,6 +28,7 @@ import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -42,7 +45,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>In {@code AUTO} mode, it falls back to gRPC if the peer responds to the handshake in another protocol. A peer that
  * stays silent or disconnects may be a proxy, but also a broker that is paused or restarting. In that case the factory
- * falls back only if a gRPC call gets a response and a second handshake fails too.
+ * falls back only if a gRPC call gets a response and a second handshake fails too. A rejected certificate or
+ * rejected credentials never cause a fallback.
  */
 public final class TransportFactory implements AutoCloseable {
     /** The size limit of one response from a broker. */
@@ -56,6 +60,7 @@ public final class TransportFactory implements AutoCloseable {
 
     private final Transport mode;
     private final ClusterIdPin pin;
+    private final ClientSecurity security;
     private final Executor executor;
     private final Timers timers;
     private final Duration connectTimeout;
@@ -68,15 +73,22 @@ public final class TransportFactory implements AutoCloseable {
     private volatile boolean closed;
 
     /** Creates a factory that connects on the given executor, whose threads may block. */
-    TransportFactory(Transport mode, ClusterIdPin pin, Executor executor, Timers timers) {
-        this(mode, pin, executor, timers, CONNECT_TIMEOUT, LoggerFactory.getLogger(TransportFactory.class));
+    TransportFactory(Transport mode, ClusterIdPin pin, ClientSecurity security, Executor executor, Timers timers) {
+        this(mode, pin, security, executor, timers, CONNECT_TIMEOUT, LoggerFactory.getLogger(TransportFactory.class));
     }
 
     /** Tests call this directly to supply their own timeout and logger. */
     TransportFactory(
-            Transport mode, ClusterIdPin pin, Executor executor, Timers timers, Duration connectTimeout, Logger log) {
+            Transport mode,
+            ClusterIdPin pin,
+            ClientSecurity security,
+            Executor executor,
+            Timers timers,
+            Duration connectTimeout,
+            Logger log) {
         this.mode = mode;
         this.pin = pin;
+        this.security = security;
         this.executor = executor;
         this.timers = timers;
         this.connectTimeout = connectTimeout;
@@ -148,18 +160,34 @@ public final class TransportFactory implements AutoCloseable {
     }
 
     private NativeSocket connectOnce(HostPort broker, String method) throws IOException {
-        NativeSocket socket = NativeSocket.connect(broker, connectTimeout);
+        String authorization = Futures.await(security.authorization());
+        NativeSocket socket = NativeSocket.connect(broker, security.tls(), connectTimeout);
         try {
-            verify(socket.handshake(NativeHandshakeRequest.newBuilder()
-                    .setVersion(NativeHandshake.VERSION)
-                    .setMethod(method)
-                    .setClusterId(pin.clusterId())
-                    .build()));
+            verify(socket.handshake(
+                    NativeHandshakeRequest.newBuilder()
+                            .setVersion(NativeHandshake.VERSION)
+                            .setMethod(method)
+                            .setClusterId(pin.clusterId())
+                            .setAuthorization(authorization)
+                            .build(),
+                    handshakeTimeout()));
             return socket;
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException e) {
+            socket.close();
+            Optional<MillraceException> tlsFailure = TlsErrors.diagnose(e, broker);
+            if (tlsFailure.isPresent()) {
+                throw tlsFailure.get();
+            }
+            throw e;
+        } catch (RuntimeException e) {
             socket.close();
             throw e;
         }
+    }
+
+    /** A secure handshake takes more round trips and CPU time, and the broker delays it for a wrong password. */
+    private Duration handshakeTimeout() {
+        return security.tls() == null ? connectTimeout : connectTimeout.multipliedBy(3);
     }
 
     private void verify(NativeHandshakeResponse response) throws ProtocolException {
@@ -185,7 +213,11 @@ public final class TransportFactory implements AutoCloseable {
                     GetHealthRequest.getDefaultInstance());
             return true;
         } catch (StatusRuntimeException e) {
-            return !StatusTranslator.translate(e, broker, false).errorCode().isConnectionError();
+            MillraceException failure = StatusTranslator.translate(e, broker, false);
+            if (RetryRules.rejectsConnection(failure)) {
+                throw failure;
+            }
+            return !failure.errorCode().isConnectionError();
         }
     }
 

@@ -18,6 +18,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.Transport;
+import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
@@ -71,7 +72,11 @@ class RequestStreamTest {
     RequestStreamTest(boolean nativeProtocol) {
         this.nativeProtocol = nativeProtocol;
         this.transports = new TransportFactory(
-                nativeProtocol ? Transport.NATIVE : Transport.GRPC, new ClusterIdPin(""), threads, timers);
+                nativeProtocol ? Transport.NATIVE : Transport.GRPC,
+                new ClusterIdPin(""),
+                ClientSecurity.PLAINTEXT,
+                threads,
+                timers);
     }
 
     @BeforeEach

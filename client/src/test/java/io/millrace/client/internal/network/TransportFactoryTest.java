@@ -16,6 +16,7 @@ import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.Transport;
 import io.millrace.client.internal.network.FakeNativeServer.Behavior;
+import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.ErrorReason;
@@ -254,7 +255,7 @@ class TransportFactoryTest {
 
     private TransportFactory newFactory(Transport mode, Duration connectTimeout) {
         var log = new EventRecordingLogger(new SubstituteLogger("test", logged, false), logged);
-        return new TransportFactory(mode, pin, threads, timers, connectTimeout, log);
+        return new TransportFactory(mode, pin, ClientSecurity.PLAINTEXT, threads, timers, connectTimeout, log);
     }
 
     /** Sends one request on a new stream. */

@@ -1,0 +1,189 @@
+package io.millrace.client.internal.admin;
+
+import io.grpc.MethodDescriptor;
+import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.client.admin.UserListing;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.AlterUserRequest;
+import io.millrace.protocol.v1.CheckAclRequest;
+import io.millrace.protocol.v1.CheckAclResponse;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.CreateUserRequest;
+import io.millrace.protocol.v1.DeleteAclsRequest;
+import io.millrace.protocol.v1.DeleteUserRequest;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.GetIdentityResponse;
+import io.millrace.protocol.v1.ListAclsRequest;
+import io.millrace.protocol.v1.ListQuotasRequest;
+import io.millrace.protocol.v1.ListUsersRequest;
+import io.millrace.protocol.v1.QuotaListing;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** The implementation of {@link SecurityAdmin}. It builds the requests and waits for the responses. Thread-safe. */
+public final class DefaultSecurityAdmin implements SecurityAdmin {
+    private final ClientSettings settings;
+    private final RetryingCaller caller;
+
+    public DefaultSecurityAdmin(ClientSettings settings, RetryingCaller caller) {
+        this.settings = settings;
+        this.caller = caller;
+    }
+
+    @Override
+    public Identity identity() {
+        GetIdentityResponse identity =
+                read(SecurityServiceGrpc.getGetIdentityMethod(), GetIdentityRequest.getDefaultInstance());
+        return new Identity(Principal.parse(identity.getPrincipal()), identity.getMechanism(), identity.getSuperUser());
+    }
+
+    @Override
+    public UserListing createUser(String name, String password, boolean superUser) {
+        CreateUserRequest request = CreateUserRequest.newBuilder()
+                .setName(name)
+                .setPassword(password)
+                .setSuperUser(superUser)
+                .build();
+        return user(change(SecurityServiceGrpc.getCreateUserMethod(), request).getUser());
+    }
+
+    @Override
+    public UserListing alterUser(String name, @Nullable String password, @Nullable Boolean superUser) {
+        AlterUserRequest.Builder request = AlterUserRequest.newBuilder().setName(name);
+        Optional.ofNullable(password).ifPresent(request::setPassword);
+        Optional.ofNullable(superUser).ifPresent(request::setSuperUser);
+        return user(change(SecurityServiceGrpc.getAlterUserMethod(), request.build())
+                .getUser());
+    }
+
+    @Override
+    public void deleteUser(String name) {
+        var unused = change(
+                SecurityServiceGrpc.getDeleteUserMethod(),
+                DeleteUserRequest.newBuilder().setName(name).build());
+    }
+
+    @Override
+    public List<UserListing> listUsers() {
+        return read(SecurityServiceGrpc.getListUsersMethod(), ListUsersRequest.getDefaultInstance())
+                .getUsersList()
+                .stream()
+                .map(DefaultSecurityAdmin::user)
+                .toList();
+    }
+
+    @Override
+    public void createAcls(Collection<Acl> acls) {
+        var unused = change(
+                SecurityServiceGrpc.getCreateAclsMethod(),
+                CreateAclsRequest.newBuilder().addAllAcls(bindings(acls)).build());
+    }
+
+    @Override
+    public void deleteAcls(Collection<Acl> acls) {
+        var unused = change(
+                SecurityServiceGrpc.getDeleteAclsMethod(),
+                DeleteAclsRequest.newBuilder().addAllAcls(bindings(acls)).build());
+    }
+
+    @Override
+    public List<Acl> listAcls(
+            @Nullable Principal principal, Resource.@Nullable Type resourceType, String resourceName) {
+        ListAclsRequest.Builder request = ListAclsRequest.newBuilder()
+                .setPrincipal(Objects.toString(principal, ""))
+                .setResourceName(resourceName);
+        if (resourceType != null) {
+            request.setResourceType(AclConversions.toProto(resourceType));
+        }
+        return read(SecurityServiceGrpc.getListAclsMethod(), request.build()).getAclsList().stream()
+                .map(AclConversions::fromProto)
+                .toList();
+    }
+
+    @Override
+    public AclCheck checkAcl(@Nullable Principal principal, String host, Operation operation, Resource resource) {
+        CheckAclRequest request = CheckAclRequest.newBuilder()
+                .setPrincipal(Objects.toString(principal, ""))
+                .setHost(host)
+                .setOperation(AclConversions.toProto(operation))
+                .setResourceType(AclConversions.toProto(resource.type()))
+                .setResourceName(resource.name())
+                .build();
+        CheckAclResponse decision = read(SecurityServiceGrpc.getCheckAclMethod(), request);
+        return new AclCheck(
+                decision.getAllowed(),
+                decision.getSuperUser(),
+                decision.hasRule() ? Optional.of(AclConversions.fromProto(decision.getRule())) : Optional.empty());
+    }
+
+    @Override
+    public Quota alterQuota(Principal principal, Quota change) {
+        AlterQuotaRequest.Builder request = AlterQuotaRequest.newBuilder().setPrincipal(principal.toString());
+        change.produceBytesPerSecond().ifPresent(request::setProduceBytesPerSecond);
+        change.fetchBytesPerSecond().ifPresent(request::setFetchBytesPerSecond);
+        change.connections().ifPresent(request::setConnections);
+        return quota(change(SecurityServiceGrpc.getAlterQuotaMethod(), request.build())
+                .getQuota());
+    }
+
+    @Override
+    public SortedMap<Principal, Quota> listQuotas() {
+        SortedMap<Principal, Quota> quotas = new TreeMap<>();
+        read(SecurityServiceGrpc.getListQuotasMethod(), ListQuotasRequest.getDefaultInstance())
+                .getQuotasList()
+                .forEach(listing -> quotas.put(Principal.parse(listing.getPrincipal()), quota(listing)));
+        return Collections.unmodifiableSortedMap(quotas);
+    }
+
+    private static UserListing user(io.millrace.protocol.v1.UserListing user) {
+        return new UserListing(user.getName(), user.getSuperUser(), user.getMechanismsList());
+    }
+
+    private static List<AclBinding> bindings(Collection<Acl> acls) {
+        return acls.stream().map(AclConversions::toProto).toList();
+    }
+
+    private static Quota quota(QuotaListing quota) {
+        return new Quota(
+                quota.hasProduceBytesPerSecond()
+                        ? OptionalLong.of(quota.getProduceBytesPerSecond())
+                        : OptionalLong.empty(),
+                quota.hasFetchBytesPerSecond() ? OptionalLong.of(quota.getFetchBytesPerSecond()) : OptionalLong.empty(),
+                quota.hasConnections() ? OptionalInt.of(quota.getConnections()) : OptionalInt.empty());
+    }
+
+    private <ReqT, RespT> RespT read(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.read(method, request));
+    }
+
+    /** A change is not repeated after an unknown outcome, because it could undo another administrator's later one. */
+    private <ReqT, RespT> RespT change(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.call(new RetryingCaller.Request<>(
+                        method,
+                        request,
+                        RetryingCaller.Route.AnyBroker.ANY,
+                        false,
+                        settings.timeout(),
+                        settings.timeout())))
+                .message();
+    }
+}
