@@ -4,6 +4,7 @@ import akka.actor.BootstrapSetup;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
+import io.millrace.broker.cluster.ArteryTls;
 import io.millrace.broker.cluster.BootstrapService;
 import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.ReplicationNetwork;
@@ -129,7 +130,17 @@ public final class Broker implements AutoCloseable {
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
             auditOutput = AuditOutput.open(Optional.empty());
             AuditLog audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
-            BootstrapService bootstrap = new BootstrapService(settings, directory);
+            BootstrapService bootstrap = new BootstrapService(settings, directory, listeners.tls());
+            ActorSystemSetup setup = ActorSystemSetup.create(
+                    BootstrapSetup.create(ReplicationNetwork.withRole(settings)),
+                    management,
+                    bootstrap,
+                    listeners.limits(),
+                    new JournalFsyncListener(metrics::recordJournalFsync));
+            if (listeners.tls().isPresent()) {
+                setup = setup.and(ArteryTls.setup(
+                        listeners.tls().get(), listeners.limits().clusterHandshakes()));
+            }
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(new BrokerResources(
                             settings,
@@ -142,12 +153,7 @@ public final class Broker implements AutoCloseable {
                             audit,
                             authorizer)),
                     settings.cluster().name(),
-                    ActorSystemSetup.create(
-                            BootstrapSetup.create(ReplicationNetwork.withRole(settings)),
-                            management,
-                            bootstrap,
-                            listeners.limits(),
-                            new JournalFsyncListener(metrics::recordJournalFsync)));
+                    setup);
             long systemNanos = System.nanoTime();
             var unused = readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
             return new Broker(

@@ -50,7 +50,8 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
         Optional<BrokerTls> tls = BrokerTls.open(settings);
         try {
-            PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax());
+            PeerConnections peers =
+                    ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax(), tls);
             return new BrokerListeners(peers, new ClientListener(limits.clients()), limits, tls);
         } catch (RuntimeException e) {
             tls.ifPresent(BrokerTls::close);

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.partition.hosting.BrokerRole;
@@ -40,32 +41,47 @@ public final class BootstrapService extends Setup {
 
     private static final int CALLERS_MAX = 16;
 
+    /** A request from another broker. */
+    interface Request {
+        /** Returns the id of the sender. In a secure cluster, it must be the id in the sender's certificate. */
+        int brokerId();
+    }
+
     /**
      * The request of {@code POST /bootstrap/status}; the response is a {@link BrokerStatus}.
      *
+     * @param brokerId the sender's id
      * @param from the sender's HTTP address
      * @param expectedBrokerId the broker that the sender's cluster has registered at the receiver's address, if any
      */
-    record StatusRequest(String clusterName, Endpoint from, OptionalInt expectedBrokerId) {}
+    record StatusRequest(int brokerId, String clusterName, Endpoint from, OptionalInt expectedBrokerId)
+            implements Request {}
 
     /**
      * The request of {@code POST /bootstrap/support}; the response is a boolean.
      *
+     * @param brokerId the sender's id
      * @param candidate the node id of the broker that wants to form the cluster
      * @param clusterId the cluster to form again; empty to bootstrap a new one
      */
-    record SupportRequest(String candidate, Optional<String> clusterId) {}
+    record SupportRequest(int brokerId, String candidate, Optional<String> clusterId) implements Request {}
 
     private final String nodeId = UUID.randomUUID().toString();
     private final BrokerSettings settings;
     private final DataDirectory directory;
+    private final Optional<BrokerTls> tls;
     private final Set<Endpoint> callers = new HashSet<>();
     private String supported = "";
     private long supportedAtNanos;
 
-    public BootstrapService(BrokerSettings settings, DataDirectory directory) {
+    public BootstrapService(BrokerSettings settings, DataDirectory directory, Optional<BrokerTls> tls) {
         this.settings = settings;
         this.directory = directory;
+        this.tls = tls;
+    }
+
+    Optional<BrokerTls> tls() {
+        return tls;
     }
 
     BrokerSettings settings() {
@@ -98,7 +114,10 @@ public final class BootstrapService extends Setup {
 
     StatusRequest statusRequest(OptionalInt expectedBrokerId) {
         return new StatusRequest(
-                settings.cluster().name(), endpoint(settings.http().advertised()), expectedBrokerId);
+                settings.brokerId(),
+                settings.cluster().name(),
+                endpoint(settings.http().advertised()),
+                expectedBrokerId);
     }
 
     /**

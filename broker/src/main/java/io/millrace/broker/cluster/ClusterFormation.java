@@ -19,6 +19,7 @@ import io.millrace.broker.storage.StartupException;
 import io.millrace.controller.metadata.Endpoint;
 import java.net.InetAddress;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -102,7 +103,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         this.settings = service.settings().cluster();
         this.onRefusal = onRefusal;
         this.cluster = Cluster.get(context.getSystem());
-        this.client = new PeerClient(context.getSystem());
+        this.client = new PeerClient(context.getSystem(), service.tls());
     }
 
     @Override
@@ -208,7 +209,8 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         Set<Endpoint> contacts = contacts().keySet();
         responses.keySet().retainAll(contacts);
         boolean hasSeeds = !settings.seeds().isEmpty() || settings.seedsDns().isPresent();
-        FormationRules rules = new FormationRules(self, hasSeeds, seeds(), contacts, Map.copyOf(responses));
+        FormationRules rules = new FormationRules(
+                self, hasSeeds, seeds(), contacts, Map.copyOf(responses), client.securityMismatches());
         FormationRules.Step step = rules.next(searched(), settings.bootstrapDelay());
         if (step instanceof FormationRules.Wait wait) {
             return waitBecause(wait.reason());
@@ -268,7 +270,8 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     }
 
     private void requestSupport(BrokerStatus self, FormationRules rules) {
-        BootstrapService.SupportRequest request = new BootstrapService.SupportRequest(self.nodeId(), self.clusterId());
+        BootstrapService.SupportRequest request =
+                new BootstrapService.SupportRequest(self.brokerId(), self.nodeId(), self.clusterId());
         if (!service.support(request, false, System.nanoTime())) {
             return;
         }
@@ -279,16 +282,18 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
                 .pipeToSelf(
                         filter(
                                 rules.eligiblePeers(),
-                                peer -> client.support(addresses.getOrDefault(peer.nodeId(), peer.http()), request)),
+                                peer -> client.support(
+                                        addresses.getOrDefault(peer.nodeId(), peer.http()), peer.brokerId(), request)),
                         (supporters, failure) -> new Supported(rules, failure == null ? supporters : List.of()));
     }
 
     private Behavior<Command> onSupported(Supported supported) {
         busy = false;
         boolean isNew = service.directory().cluster().isEmpty();
-        boolean foundCluster =
-                responses.values().stream().anyMatch(peer -> peer.cluster().isPresent());
-        if (!supported.rules().isSupportedBy(supported.supporters()) || (isNew && foundCluster)) {
+        boolean clusterMayExist = responses.values().stream()
+                        .anyMatch(peer -> peer.cluster().isPresent())
+                || !Collections.disjoint(client.securityMismatches(), contacts().keySet());
+        if (!supported.rules().isSupportedBy(supported.supporters()) || (isNew && clusterMayExist)) {
             return this;
         }
         if (isNew) {

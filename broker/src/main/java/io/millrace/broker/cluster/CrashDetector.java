@@ -9,6 +9,7 @@ import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Down;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -33,7 +34,7 @@ public final class CrashDetector {
     public static Behavior<?> create() {
         return Behaviors.<Command>setup(context -> Behaviors.withTimers(timers -> {
             Cluster cluster = Cluster.get(context.getSystem());
-            PeerClient client = new PeerClient(context.getSystem());
+            PeerClient client = new PeerClient(context.getSystem(), Optional.empty()); // a port probe needs no TLS
             Set<UniqueAddress> probesInFlight = new HashSet<>();
             timers.startTimerWithFixedDelay(Check.INSTANCE, CHECK_INTERVAL);
             return Behaviors.receive(Command.class)

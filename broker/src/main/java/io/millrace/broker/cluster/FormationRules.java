@@ -23,6 +23,7 @@ import java.util.stream.Stream;
  * <pre>
  *  data directory   peers                                     step
  *  new              one belongs to a cluster                  adopt that cluster's identity
+ *  new              one has other security settings           wait, because it may belong to a cluster
  *  new              all are new, and a quorum responds        bootstrap a new cluster
  *  bound            one of the same cluster has joined        join it
  *  bound            none has joined, and a quorum responds    form the Akka cluster again
@@ -59,6 +60,7 @@ final class FormationRules {
     private final Set<Endpoint> seeds;
     private final Set<Endpoint> contacts;
     private final Map<Endpoint, BrokerStatus> responses;
+    private final Set<Endpoint> securityMismatches;
     private final List<BrokerStatus> peers;
 
     /**
@@ -69,18 +71,21 @@ final class FormationRules {
      *     broker
      * @param contacts all addresses that are probed, including the seeds
      * @param responses the latest status from each contact that responds
+     * @param securityMismatches the addresses at which a process runs whose security settings do not match
      */
     FormationRules(
             BrokerStatus self,
             boolean hasSeeds,
             Set<Endpoint> seeds,
             Set<Endpoint> contacts,
-            Map<Endpoint, BrokerStatus> responses) {
+            Map<Endpoint, BrokerStatus> responses,
+            Set<Endpoint> securityMismatches) {
         this.self = self;
         this.hasSeeds = hasSeeds;
         this.seeds = seeds;
         this.contacts = contacts;
         this.responses = responses;
+        this.securityMismatches = securityMismatches;
         this.peers = responses.values().stream()
                 .filter(status -> !status.nodeId().equals(self.nodeId()))
                 .sorted(Comparator.comparingInt(BrokerStatus::brokerId).thenComparing(BrokerStatus::nodeId))
@@ -97,6 +102,16 @@ final class FormationRules {
         Optional<Step> step = self.cluster().isEmpty() ? adopt() : join().or(this::refuseForeignSeed);
         if (step.isPresent()) {
             return step.get();
+        }
+        List<String> mismatched = contacts.stream()
+                .filter(securityMismatches::contains)
+                .map(Endpoint::toString)
+                .sorted()
+                .toList();
+        if (self.cluster().isEmpty() && !mismatched.isEmpty()) {
+            return new Wait("the security settings of the brokers at " + mismatched + " do not match this broker's."
+                    + " They may belong to a cluster already, so this broker does not bootstrap one. Correct the"
+                    + " settings, or stop those brokers");
         }
         List<BrokerStatus> present = withSelf(eligiblePeers());
         if (!hasQuorum(present)) {

@@ -9,6 +9,7 @@ import akka.cluster.typed.Subscribe;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.partition.hosting.BrokerRole;
 import io.millrace.partition.raft.transport.PeerConnections;
@@ -48,7 +49,8 @@ public final class ReplicationNetwork {
      * @param descriptorsMax the share of the file descriptor limit for connections to this port
      * @throws StartupException if the port is unavailable
      */
-    public static PeerConnections open(BrokerSettings settings, Supplier<String> clusterId, long descriptorsMax) {
+    public static PeerConnections open(
+            BrokerSettings settings, Supplier<String> clusterId, long descriptorsMax, Optional<BrokerTls> tls) {
         BrokerSettings.Cluster cluster = settings.cluster();
         InetSocketAddress listen = new InetSocketAddress(cluster.bind().host(), cluster.bindReplicationPort());
         String outboundHost = settings.akka().getString(OUTBOUND_HOST);
@@ -67,7 +69,7 @@ public final class ReplicationNetwork {
                     cluster.name() + "@" + cluster.address(),
                     clusterId,
                     limits,
-                    Optional.empty()));
+                    tls.map(BrokerPeerTls::new)));
         } catch (IOException e) {
             throw new StartupException(
                     "millrace.cluster.replication-port: cannot listen on " + listen + ": " + e.getMessage(), e);

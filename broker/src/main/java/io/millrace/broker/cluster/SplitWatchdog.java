@@ -54,7 +54,7 @@ public final class SplitWatchdog extends AbstractBehavior<SplitWatchdog.Command>
 
     public static Behavior<?> of(ActorSystem<?> system, BootstrapService service, PeerConnections connections) {
         Cluster cluster = Cluster.get(system);
-        PeerClient client = new PeerClient(system);
+        PeerClient client = new PeerClient(system, service.tls());
         return create(
                 () -> service.status(cluster),
                 broker -> isConnected(cluster, connections, broker),

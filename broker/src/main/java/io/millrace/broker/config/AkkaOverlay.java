@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The Akka settings that are derived from the broker's own: addresses, roles and directories. They override all other
+ * The Akka settings that are derived from the broker's own: addresses, TLS, roles and directories. They override all other
  * sources, so that each value is configured in only one place.
  */
 final class AkkaOverlay {
@@ -24,6 +24,9 @@ final class AkkaOverlay {
         overlay.put("akka.remote.artery.canonical.port", cluster.port());
         overlay.put("akka.remote.artery.bind.hostname", s.cluster().bind().host());
         overlay.put("akka.remote.artery.bind.port", s.cluster().bind().port());
+        if (s.security().enabled()) {
+            overlay.put("akka.remote.artery.transport", "tls-tcp");
+        }
         overlay.put("akka.cluster.roles", List.of(BrokerRole.of(s.brokerId())));
         overlay.put("akka.management.http.hostname", HostPort.uriHost(http.host()));
         overlay.put("akka.management.http.port", http.port());

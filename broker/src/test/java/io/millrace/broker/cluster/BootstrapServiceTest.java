@@ -28,9 +28,9 @@ class BootstrapServiceTest {
     @Test
     void brokerSupportsOneCandidateAtATimeAndOnlyForItsOwnCluster() {
         try (DataDirectory directory = DataDirectory.open(settings)) {
-            BootstrapService service = new BootstrapService(settings, directory);
-            SupportRequest a = new SupportRequest("a", Optional.empty());
-            SupportRequest b = new SupportRequest("b", Optional.empty());
+            BootstrapService service = new BootstrapService(settings, directory, Optional.empty());
+            SupportRequest a = new SupportRequest(2, "a", Optional.empty());
+            SupportRequest b = new SupportRequest(3, "b", Optional.empty());
 
             assertThat(service.support(a, true, 0)).as("already joined").isFalse();
             assertThat(service.support(a, false, 0)).isTrue();
@@ -41,7 +41,7 @@ class BootstrapServiceTest {
             assertThat(service.support(b, false, EXPIRY))
                     .as("a second bootstrap")
                     .isFalse();
-            assertThat(service.support(new SupportRequest("b", Optional.of("ours")), false, EXPIRY))
+            assertThat(service.support(new SupportRequest(3, "b", Optional.of("ours")), false, EXPIRY))
                     .isTrue();
         }
     }
@@ -49,12 +49,12 @@ class BootstrapServiceTest {
     @Test
     void onlyRequestForThisBrokerIdAndClusterNameIsRemembered() {
         try (DataDirectory directory = DataDirectory.open(settings)) {
-            BootstrapService service = new BootstrapService(settings, directory);
+            BootstrapService service = new BootstrapService(settings, directory, Optional.empty());
 
-            service.noteRequest(new StatusRequest("millrace", http(2), OptionalInt.empty()));
-            service.noteRequest(new StatusRequest("millrace", http(3), OptionalInt.of(9)));
-            service.noteRequest(new StatusRequest("blue", http(4), OptionalInt.of(1)));
-            service.noteRequest(new StatusRequest("millrace", http(5), OptionalInt.of(1)));
+            service.noteRequest(new StatusRequest(2, "millrace", http(2), OptionalInt.empty()));
+            service.noteRequest(new StatusRequest(3, "millrace", http(3), OptionalInt.of(9)));
+            service.noteRequest(new StatusRequest(4, "blue", http(4), OptionalInt.of(1)));
+            service.noteRequest(new StatusRequest(5, "millrace", http(5), OptionalInt.of(1)));
 
             assertThat(service.callers()).containsExactly(http(5));
         }

@@ -30,6 +30,7 @@ class FormationRulesTest {
     private static final ClusterRecord OTHER = cluster("other", 10, Set.of(7), 7);
 
     private Set<Integer> seeds = Set.of(1, 2, 3);
+    private Set<Endpoint> securityMismatches = Set.of();
 
     /** Returns the rules for a broker that can reach itself and these peers. */
     private FormationRules rules(BrokerStatus self, BrokerStatus... peers) {
@@ -41,7 +42,7 @@ class FormationRulesTest {
         Map<Endpoint, BrokerStatus> responses =
                 Arrays.stream(peers).collect(Collectors.toMap(BrokerStatus::http, peer -> peer));
         responses.putIfAbsent(self.http(), self);
-        return new FormationRules(self, !seeds.isEmpty(), seedAddresses, contacts, responses);
+        return new FormationRules(self, !seeds.isEmpty(), seedAddresses, contacts, responses, securityMismatches);
     }
 
     private Step next(BrokerStatus self, BrokerStatus... peers) {
@@ -69,6 +70,22 @@ class FormationRulesTest {
         assertThat(two.next(FormationRules.WAIT_FOR_ALL.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
         assertThat(two.next(FormationRules.WAIT_FOR_ALL, DELAY)).isEqualTo(new Form());
         assertThat(next(empty(3, 1, 2, 3), empty(2, 1, 2, 3))).isInstanceOf(Wait.class);
+    }
+
+    @Test
+    void contactWithOtherSecuritySettingsPreventsABootstrap() {
+        securityMismatches = Set.of(SampleStatuses.http(9));
+        assertThat(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))).isEqualTo(new Form());
+        securityMismatches = Set.of(SampleStatuses.http(3));
+        assertThat(waitReason(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))))
+                .contains("security settings", SampleStatuses.http(3).toString());
+    }
+
+    @Test
+    void contactWithOtherSecuritySettingsDoesNotStopAnExistingCluster() {
+        securityMismatches = Set.of(SampleStatuses.http(3));
+        assertThat(next(bound(1, OURS), bound(2, OURS))).isEqualTo(new Form());
+        assertThat(next(empty(1, 1, 2, 3), bound(2, OURS))).isEqualTo(new Adopt(OURS));
     }
 
     @Test

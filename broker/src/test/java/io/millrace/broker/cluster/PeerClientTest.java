@@ -6,10 +6,11 @@ import io.millrace.controller.metadata.Endpoint;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class PeerClientTest {
-    private final PeerClient client = new PeerClient(Runnable::run, "");
+    private final PeerClient client = new PeerClient(Runnable::run, "", Optional.empty());
 
     @Test
     void portIsClosedIfProcessHasExitedButNotIfPaused() throws IOException {

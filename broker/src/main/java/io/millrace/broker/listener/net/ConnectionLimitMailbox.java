@@ -2,6 +2,7 @@ package io.millrace.broker.listener.net;
 
 import akka.actor.ActorRef;
 import akka.actor.ActorSystem;
+import akka.actor.NoSerializationVerificationNeeded;
 import akka.dispatch.Envelope;
 import akka.dispatch.MailboxType;
 import akka.dispatch.MessageQueue;
@@ -36,6 +37,9 @@ public final class ConnectionLimitMailbox implements MailboxType, ProducesMessag
         return limits.isPresent() ? new Queue(limits.get()) : new UnboundedMailbox.MessageQueue();
     }
 
+    /** An accepted connection that has passed all limits. */
+    private record Admitted(Envelope envelope) implements NoSerializationVerificationNeeded {}
+
     static final class Queue extends UnboundedMailbox.MessageQueue {
         private static final long serialVersionUID = 1;
 
@@ -47,12 +51,20 @@ public final class ConnectionLimitMailbox implements MailboxType, ProducesMessag
 
         @Override
         public void enqueue(ActorRef receiver, Envelope envelope) {
-            if (envelope.message() instanceof SelectionHandler.WorkerForCommand work
-                    && work.apiCommand() instanceof TcpListener.RegisterIncoming accepted
-                    && !limits.admitAkka(accepted.channel())) {
+            if (envelope.message() instanceof Admitted admitted) {
+                super.enqueue(receiver, admitted.envelope());
+            } else if (!(envelope.message() instanceof SelectionHandler.WorkerForCommand work
+                    && work.apiCommand() instanceof TcpListener.RegisterIncoming accepted)) {
+                super.enqueue(receiver, envelope);
+            } else if (!limits.admitAkka(accepted.channel())) {
                 closeQuietly(accepted.channel());
                 // The server's stream requested one connection and will never see this one, so repeat its request.
                 work.commander().tell(TcpMessage.resumeAccepting(1), ActorRef.noSender());
+            } else if (limits.isSecureClusterPort(accepted.channel())) {
+                // Sent again instead of enqueued, because only sending schedules the selector.
+                limits.clusterHandshakes()
+                        .onAccepted(
+                                accepted.channel(), () -> receiver.tell(new Admitted(envelope), ActorRef.noSender()));
             } else {
                 super.enqueue(receiver, envelope);
             }

@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.net;
 
 import akka.actor.setup.Setup;
+import io.millrace.broker.cluster.ClusterPortHandshakes;
 import io.millrace.broker.config.BrokerSettings;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
@@ -21,12 +22,15 @@ import org.slf4j.LoggerFactory;
 public final class ConnectionLimits extends Setup {
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionLimits.class);
     private static final long LOG_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
+    /** Each other broker opens two connections to the cluster port, and completes their handshakes at once. */
+    private static final int CLUSTER_HANDSHAKES_MAX = 128;
 
     private final BrokerSettings settings;
     private final ClientConnectionRegistry clients;
     private final Limit http;
     private final Limit cluster;
     private final long replicationConnectionsMax;
+    private final ClusterPortHandshakes clusterHandshakes;
 
     /**
      * Creates the limits.
@@ -40,6 +44,23 @@ public final class ConnectionLimits extends Setup {
         this.http = new Limit("millrace.http.port", total / 16);
         this.cluster = new Limit("millrace.cluster.port", total / 16);
         this.replicationConnectionsMax = total / 16;
+        // At most half of the port's share, so that unauthenticated connections cannot fill it.
+        this.clusterHandshakes = new ClusterPortHandshakes(
+                (int) Math.max(1, Math.min(CLUSTER_HANDSHAKES_MAX, total / 32)),
+                settings.cluster().receiveTimeout(),
+                System::nanoTime);
+    }
+
+    /** Returns the TLS handshakes of the cluster port. There are none unless security is on. */
+    public ClusterPortHandshakes clusterHandshakes() {
+        return clusterHandshakes;
+    }
+
+    /** Returns whether an accepted connection must pass through {@link #clusterHandshakes}. */
+    boolean isSecureClusterPort(SocketChannel connection) {
+        return settings.security().enabled()
+                && connection.socket().getLocalPort()
+                        == settings.cluster().bind().port();
     }
 
     /** Returns the connections of the client port, which enforce its share. */

@@ -43,7 +43,8 @@ class SecurePeerConnectionsTest {
     private static final GroupKey GROUP = new GroupKey(17, 3);
     private static final String CLUSTER = "a cluster";
     private static final CertificateAuthority CA = CertificateAuthority.create("ours", Duration.ofDays(2));
-    private static final Instant FROM = Instant.now().minusSeconds(60);
+    private static final Instant FROM =
+            CA.certifiedKey().certificate().getNotBefore().toInstant();
     private static final Instant UNTIL = FROM.plus(Duration.ofDays(1));
 
     private final List<PeerConnections> open = new ArrayList<>();
