@@ -4,6 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.cli.Commands;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
+import io.millrace.client.common.TlsSettings;
+import io.millrace.protocol.security.CertifiedKey;
+import io.millrace.protocol.security.SecurityDirectory;
+import io.millrace.protocol.security.TlsStores;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -13,11 +18,13 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +39,7 @@ import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
 
 /**
  * A test cluster of brokers 1 to n. They run as separate processes on free loopback ports, with data and logs in one
@@ -50,6 +58,17 @@ public final class ProcessCluster implements AutoCloseable {
     private static final int PORT_MAX = 9_000;
 
     private static final int PORTS_PER_BROKER = 4;
+
+    /** The super user of a secure cluster. */
+    public static final String ADMIN = "admin";
+
+    private static final String ADMIN_PASSWORD = "the password of a test";
+
+    public static final String ADMIN_AUTHORIZATION = "Basic "
+            + Base64.getEncoder().encodeToString((ADMIN + ":" + ADMIN_PASSWORD).getBytes(StandardCharsets.UTF_8));
+
+    /** The hosts in the brokers' certificates. */
+    public static final List<String> HOSTS = List.of("127.0.0.1");
 
     /** The ports allocated to any cluster in this JVM, because two clusters may start at the same time. */
     private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
@@ -71,8 +90,8 @@ public final class ProcessCluster implements AutoCloseable {
     private final int[] replicationPorts;
     private final Map<Integer, Process> brokers = new ConcurrentHashMap<>();
     private final List<Process> processes = new ArrayList<>();
-    private final HttpClient httpClient =
-            HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(2)).build();
+    private final Optional<SecurityDirectory> security;
+    private final HttpClient httpClient;
 
     ProcessCluster(Path directory, int size) throws IOException {
         this(directory, size, id -> "");
@@ -84,7 +103,20 @@ public final class ProcessCluster implements AutoCloseable {
      * @param more returns additional configuration for each broker
      */
     public ProcessCluster(Path directory, int size, IntFunction<String> more) throws IOException {
-        this(directory, freePorts(PORTS_PER_BROKER * size), id -> "127.0.0.1", more);
+        this(directory, freePorts(PORTS_PER_BROKER * size), id -> "127.0.0.1", more, Optional.empty());
+    }
+
+    /** Creates a cluster with security. Its clients and HTTP requests act as {@link #ADMIN}; its commands do not. */
+    public static ProcessCluster secure(Path directory, int size, IntFunction<String> more) throws IOException {
+        Map<Integer, List<String>> hosts =
+                IntStream.rangeClosed(1, size).boxed().collect(Collectors.toMap(id -> id, id -> HOSTS));
+        SecurityDirectory files = SecurityDirectory.init(directory.resolve("security"), hosts, ADMIN, ADMIN_PASSWORD);
+        return new ProcessCluster(
+                directory,
+                freePorts(PORTS_PER_BROKER * size),
+                id -> "127.0.0.1",
+                id -> "include required(file(\"" + files.brokerConfig(id) + "\"))\n" + more.apply(id),
+                Optional.of(files));
     }
 
     /**
@@ -97,7 +129,7 @@ public final class ProcessCluster implements AutoCloseable {
             throws IOException {
         int[] ports = freePorts(PORTS_PER_BROKER * size);
         Arrays.fill(ports, 0, size, port);
-        return new ProcessCluster(directory, ports, id -> "127.0.0." + id, more);
+        return new ProcessCluster(directory, ports, id -> "127.0.0." + id, more, Optional.empty());
     }
 
     /**
@@ -105,11 +137,21 @@ public final class ProcessCluster implements AutoCloseable {
      *
      * @param ports all HTTP ports, then all client ports, all cluster ports and all replication ports
      */
-    private ProcessCluster(Path directory, int[] ports, IntFunction<String> httpHost, IntFunction<String> more)
+    private ProcessCluster(
+            Path directory,
+            int[] ports,
+            IntFunction<String> httpHost,
+            IntFunction<String> more,
+            Optional<SecurityDirectory> security)
             throws IOException {
         this.directory = directory;
         this.size = ports.length / PORTS_PER_BROKER;
         this.more = more;
+        this.security = security;
+        HttpClient.Builder builder = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(2));
+        security.ifPresent(files -> builder.sslContext(TlsStores.context(
+                Optional.empty(), files.authority().certifiedKey().chain())));
+        this.httpClient = builder.build();
         this.http = IntStream.range(0, size)
                 .mapToObj(i -> httpHost.apply(i + 1) + ":" + ports[i])
                 .toList();
@@ -233,7 +275,24 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Returns a new client with default settings. */
     public MillraceClient client() {
-        return MillraceClient.builder().bootstrap(String.join(",", addresses())).build();
+        return clientBuilder().build();
+    }
+
+    public MillraceClient.Builder clientBuilder() {
+        MillraceClient.Builder builder = MillraceClient.builder().bootstrap(String.join(",", addresses()));
+        security.ifPresent(files -> builder.tls(TlsSettings.trusting(files.caFile()))
+                .credentials(Credentials.password(ADMIN, ADMIN_PASSWORD)));
+        return builder;
+    }
+
+    /** Returns the files of a secure cluster. */
+    public SecurityDirectory security() {
+        return security.orElseThrow();
+    }
+
+    /** Returns a new context that trusts the brokers of a secure cluster. */
+    public SSLContext sslContext(Optional<CertifiedKey> identity) {
+        return TlsStores.context(identity, security().authority().certifiedKey().chain());
     }
 
     public void start(int id) throws IOException {
@@ -516,11 +575,11 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     public Optional<HttpResponse<String>> get(int id, String path) {
-        URI uri = URI.create("http://" + http.get(id - 1) + path);
+        URI uri = URI.create((security.isPresent() ? "https://" : "http://") + http.get(id - 1) + path);
+        HttpRequest.Builder request = HttpRequest.newBuilder(uri).timeout(Duration.ofSeconds(5));
+        security.ifPresent(files -> request.header("Authorization", ADMIN_AUTHORIZATION));
         try {
-            return Optional.of(httpClient.send(
-                    HttpRequest.newBuilder(uri).timeout(Duration.ofSeconds(5)).build(),
-                    HttpResponse.BodyHandlers.ofString()));
+            return Optional.of(httpClient.send(request.build(), HttpResponse.BodyHandlers.ofString()));
         } catch (IOException e) {
             return Optional.empty();
         } catch (InterruptedException e) {

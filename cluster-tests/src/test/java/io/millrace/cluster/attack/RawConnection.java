@@ -10,6 +10,7 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
+import javax.net.ssl.SSLException;
 
 /** A blocking TCP connection to a loopback port. Reads time out after {@link ProcessCluster#TIMEOUT}. */
 final class RawConnection implements Closeable {
@@ -17,7 +18,11 @@ final class RawConnection implements Closeable {
     private final DataInputStream in;
 
     RawConnection(int port) throws IOException {
-        socket = new Socket(InetAddress.getLoopbackAddress(), port);
+        this(new Socket(InetAddress.getLoopbackAddress(), port));
+    }
+
+    RawConnection(Socket socket) throws IOException {
+        this.socket = socket;
         socket.setTcpNoDelay(true);
         socket.setSoTimeout((int) ProcessCluster.TIMEOUT.toMillis());
         in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
@@ -28,7 +33,7 @@ final class RawConnection implements Closeable {
         try {
             socket.getOutputStream().write(bytes);
             return true;
-        } catch (SocketException closed) {
+        } catch (SocketException | SSLException closed) {
             return false;
         }
     }
@@ -55,7 +60,7 @@ final class RawConnection implements Closeable {
         byte[] bytes = new byte[count];
         try {
             in.readFully(bytes);
-        } catch (SocketException reset) {
+        } catch (SocketException | SSLException reset) {
             throw new EOFException(reset.getMessage());
         }
         return bytes;

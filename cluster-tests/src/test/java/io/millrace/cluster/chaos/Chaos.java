@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.stream.DoubleStream;
 
 /** A chaos run on a cluster of three brokers under load. */
@@ -43,6 +44,10 @@ final class Chaos implements AutoCloseable {
     private final GroupMembers members;
     private final NetworkProxy network;
     private final ProcessCluster cluster;
+    /** Present in a secure run. */
+    private final Optional<Path> caFile;
+    /** The four ports on which each broker listens, without the proxy. */
+    private final List<List<Integer>> boundPorts = new ArrayList<>();
 
     /** The number of active faults that keep each broker killed or paused. */
     private final int[] kills = new int[BROKERS + 1];
@@ -62,8 +67,10 @@ final class Chaos implements AutoCloseable {
      * @param partitions the number of partitions of the topic
      * @param consumers the number of consumers in one group, which are also killed and stopped; may be 0
      * @param seed determines the consumer faults
+     * @param secure whether the brokers use security, and get new certificates before the first fault
      */
-    Chaos(Path directory, List<Fault> plan, int partitions, int consumers, long seed) throws IOException {
+    Chaos(Path directory, List<Fault> plan, int partitions, int consumers, long seed, boolean secure)
+            throws IOException {
         this.directory = directory;
         this.plan = plan;
         this.partitions = partitions;
@@ -76,33 +83,48 @@ final class Chaos implements AutoCloseable {
         for (int id = 1; id <= BROKERS; id++) {
             replicationPorts[id - 1] = network.open(id, bindReplicationPorts[id - 1]);
         }
-        this.cluster = new ProcessCluster(
-                directory,
-                BROKERS,
-                id ->
-                        """
+        IntFunction<String> settings = id ->
+                """
                 millrace.cluster { port = %d, bind-port = %d, replication-port = %d, bind-replication-port = %d }
+                millrace.security.tls.reload-interval = 1 s
                 akka.remote.artery.advanced.tcp.outbound-client-hostname = "%s"
                 """
-                                .formatted(
-                                        network.portOf(id),
-                                        bindPorts[id - 1],
-                                        replicationPorts[id - 1],
-                                        bindReplicationPorts[id - 1],
-                                        NetworkProxy.hostOf(id)));
-        this.members = new GroupMembers(directory, cluster.addresses(), seed);
+                        .formatted(
+                                network.portOf(id),
+                                bindPorts[id - 1],
+                                replicationPorts[id - 1],
+                                bindReplicationPorts[id - 1],
+                                NetworkProxy.hostOf(id));
+        this.cluster = secure
+                ? ProcessCluster.secure(directory, BROKERS, settings)
+                : new ProcessCluster(directory, BROKERS, settings);
+        this.caFile = secure ? Optional.of(cluster.security().caFile()) : Optional.empty();
+        for (int id = 1; id <= BROKERS; id++) {
+            boundPorts.add(List.of(
+                    cluster.clientPort(id), cluster.httpPort(id), bindPorts[id - 1], bindReplicationPorts[id - 1]));
+        }
+        this.members = new GroupMembers(directory, cluster.addresses(), caFile, seed);
     }
 
     /** Runs the fault plan and returns whether all checks passed. */
     boolean run(int recordsPerSecond, long millis) throws Exception {
         log("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
-        try (Load load = new Load(cluster.addresses(), partitions, BROKERS)) {
+        if (caFile.isPresent()) {
+            LoadUser.create(cluster);
+        }
+        try (Load load = new Load(cluster.addresses(), caFile, partitions, BROKERS)) {
             if (consumers > 0) {
                 members.start(consumers, partitions);
             }
             startNanos = System.nanoTime();
             load.start(recordsPerSecond);
+            if (caFile.isPresent()) {
+                // Before the first fault, because a broker that restarts would read the new files without a reload.
+                load.awaitAcknowledged(1);
+                CertificateRotation.run(cluster, boundPorts);
+                log("rotated the certificates of all brokers; new handshakes on all ports show the new serial numbers");
+            }
             for (Step step : steps()) {
                 superviseUntil(step.atMillis());
                 if (step.begins()) {

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 final class ChaosMain {
     private static final String USAGE =
             """
-            Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N]
+            Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--secure]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -25,6 +25,7 @@ final class ChaosMain {
             form kills a partition's leader N times and measures how long no record is acknowledged.
 
               --seed N       seed for the fault schedule, printed at the start (default: random)
+              --secure       use TLS and a user with ACLs, and rotate all broker certificates under load
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group, on 12 partitions
                              (default: no consumers and 3 partitions)
@@ -37,6 +38,7 @@ final class ChaosMain {
     private int failovers;
     private int consumers;
     private boolean keep;
+    private boolean secure;
 
     private ChaosMain() {}
 
@@ -58,6 +60,10 @@ final class ChaosMain {
             String option = remaining.next();
             if (option.equals("--keep")) {
                 keep = true;
+                continue;
+            }
+            if (option.equals("--secure")) {
+                secure = true;
                 continue;
             }
             if (!remaining.hasNext()) {
@@ -82,6 +88,9 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
+        if (secure && failovers > 0) {
+            throw new IllegalArgumentException("--secure cannot be combined with --failovers");
+        }
         Path directory = null;
         boolean passed = false;
         try {
@@ -110,9 +119,10 @@ final class ChaosMain {
 
     private boolean chaos(Path directory) throws Exception {
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
-                + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : ""));
+                + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : "")
+                + (secure ? " --secure" : ""));
         int partitions = consumers > 0 ? 12 : 3;
-        try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed)) {
+        try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed, secure)) {
             closeOnExit(run);
             return run.run(recordsPerSecond, millis);
         }

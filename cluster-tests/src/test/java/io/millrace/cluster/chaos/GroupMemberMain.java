@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
@@ -49,20 +50,26 @@ final class GroupMemberMain {
     /**
      * Runs the consumer.
      *
-     * @param arguments the bootstrap addresses, the topic, the group and the event log file
+     * @param arguments the bootstrap addresses, the topic, the group, the event log file, and the CA file or ""
      */
     public static void main(String[] arguments) throws Exception {
         try (OutputStream log = Files.newOutputStream(Path.of(arguments[3]))) {
-            new GroupMemberMain(log).run(arguments[0], arguments[1], arguments[2]);
+            new GroupMemberMain(log)
+                    .run(
+                            arguments[0],
+                            arguments[1],
+                            arguments[2],
+                            Optional.of(arguments[4])
+                                    .filter(file -> !file.isEmpty())
+                                    .map(Path::of));
         }
     }
 
-    private void run(String bootstrap, String topic, String group) throws InterruptedException {
+    private void run(String bootstrap, String topic, String group, Optional<Path> caFile) throws InterruptedException {
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(
                 GroupSettings.of(group).withSessionTimeout(SESSION).withAutoCommitInterval(Duration.ofSeconds(1)));
         ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
-        try (MillraceClient client =
-                MillraceClient.builder().bootstrap(bootstrap).build()) {
+        try (MillraceClient client = LoadUser.client(bootstrap, caFile)) {
             Consumer consumer = client.newConsumer(settings);
             Thread main = Thread.currentThread();
             Runtime.getRuntime().addShutdownHook(new Thread(() -> {

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 
 /**
@@ -16,7 +17,7 @@ import java.util.Random;
  * replaced.
  */
 final class GroupMembers implements AutoCloseable {
-    private static final String GROUP = "chaos";
+    static final String GROUP = "chaos";
     private static final long FIRST_MILLIS = 5_000;
     private static final long INTERVAL_MILLIS_MIN = 2_000;
     private static final long INTERVAL_MILLIS_MAX = 9_000;
@@ -34,6 +35,7 @@ final class GroupMembers implements AutoCloseable {
 
     private final Path directory;
     private final List<String> brokers;
+    private final Optional<Path> caFile;
     private final Random random;
     private final List<Slot> slots = new ArrayList<>();
     private final List<Path> logs = new ArrayList<>();
@@ -48,9 +50,10 @@ final class GroupMembers implements AutoCloseable {
      *
      * @param seed determines which members are killed or stopped, and when
      */
-    GroupMembers(Path directory, List<String> brokers, long seed) {
+    GroupMembers(Path directory, List<String> brokers, Optional<Path> caFile, long seed) {
         this.directory = directory;
         this.brokers = brokers;
+        this.caFile = caFile;
         this.random = new Random(seed);
     }
 
@@ -86,7 +89,8 @@ final class GroupMembers implements AutoCloseable {
                         String.join(",", brokers),
                         Load.topic(),
                         GROUP,
-                        log.toString())
+                        log.toString(),
+                        caFile.map(Path::toString).orElse(""))
                 .redirectErrorStream(true)
                 .redirectOutput(log.resolveSibling(log.getFileName() + ".out").toFile())
                 .start();

@@ -9,9 +9,11 @@ import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.record.StoredRecord;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
@@ -33,7 +35,12 @@ final class Load implements AutoCloseable {
 
     /** Creates the topic. */
     Load(List<String> addresses, int partitions, int replicationFactor) {
-        client = MillraceClient.builder().bootstrap(String.join(",", addresses)).build();
+        this(addresses, Optional.empty(), partitions, replicationFactor);
+    }
+
+    /** Creates the topic, as {@link LoadUser} if there is a CA file. */
+    Load(List<String> addresses, Optional<Path> caFile, int partitions, int replicationFactor) {
+        client = LoadUser.client(String.join(",", addresses), caFile);
         client.admin().createTopic(TOPIC, partitions, replicationFactor);
         for (int partition = 0; partition < partitions; partition++) {
             sent.add(new SentRecords(partition));

@@ -1,0 +1,51 @@
+package io.millrace.cluster.chaos;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
+import io.millrace.client.common.TlsSettings;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/** The user of the producers and consumers in a secure run. It has rights only for their topic and group. */
+final class LoadUser {
+    private static final String NAME = "load";
+    private static final String PASSWORD = "the password of a test";
+
+    private LoadUser() {}
+
+    /** Creates the user, and waits until all brokers have its rules. */
+    static void create(ProcessCluster cluster) {
+        Principal user = Principal.user(NAME);
+        Resource topic = Resource.topic(Load.topic());
+        List<Acl> rules = List.of(
+                Acl.allow(user, Operation.CREATE, topic),
+                Acl.allow(user, Operation.WRITE, topic),
+                Acl.allow(user, Operation.READ, topic),
+                Acl.allow(user, Operation.READ, Resource.group(GroupMembers.GROUP)));
+        try (MillraceClient admin = cluster.client()) {
+            admin.security().createUser(NAME, PASSWORD);
+            admin.security().createAcls(rules);
+        }
+        for (String address : cluster.addresses()) {
+            try (MillraceClient admin =
+                    cluster.clientBuilder().bootstrap(address).build()) {
+                ProcessCluster.await(
+                        address + " has the rules",
+                        () -> admin.security().listAcls().containsAll(rules));
+            }
+        }
+    }
+
+    /** Returns a client of this user, or an anonymous one if there is no CA file. */
+    static MillraceClient client(String bootstrap, Optional<Path> caFile) {
+        MillraceClient.Builder builder = MillraceClient.builder().bootstrap(bootstrap);
+        caFile.ifPresent(ca -> builder.tls(TlsSettings.trusting(ca)).credentials(Credentials.password(NAME, PASSWORD)));
+        return builder.build();
+    }
+}
