@@ -103,6 +103,15 @@ final class GroupJson {
             Map.entry("group-full", ApiError.GroupFull.class),
             Map.entry("too-many-groups", ApiError.TooManyGroups.class),
             Map.entry("not-authorized", ApiError.NotAuthorized.class),
+            Map.entry("not-authenticated", ApiError.NotAuthenticated.class),
+            Map.entry("session-expired", ApiError.SessionExpired.class),
+            Map.entry("authentication-unavailable", ApiError.AuthenticationUnavailable.class),
+            Map.entry("security-disabled", ApiError.SecurityDisabled.class),
+            Map.entry("quota-exceeded", ApiError.QuotaExceeded.class),
+            Map.entry("unknown-user", ApiError.UnknownUser.class),
+            Map.entry("user-already-exists", ApiError.UserAlreadyExists.class),
+            Map.entry("last-super-user", ApiError.LastSuperUser.class),
+            Map.entry("super-user-required", ApiError.SuperUserRequired.class),
             Map.entry("internal-error", ApiError.InternalServerError.class));
 
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
