@@ -21,6 +21,8 @@
     <Marker>akkaReachable</Marker>
     <OnMatch>DENY</OnMatch>
   </turboFilter>
+  <!-- The audit log, unless millrace.security.audit-file is set. It does not follow the level of the root logger. -->
+  <logger name="millrace.audit" level="INFO"/>
   <!-- Millrace itself logs the Akka events that matter to an operator. -->
   <logger name="akka" level="WARN"/>
   <!-- These warn twice a second about each failed connection to a broker that is down. Millrace logs that once. -->

@@ -128,7 +128,7 @@ public final class Broker implements AutoCloseable {
             listeners =
                     BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
-            auditOutput = AuditOutput.open(Optional.empty());
+            auditOutput = AuditOutput.open(settings.security().auditFile());
             AuditLog audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
             BootstrapService bootstrap = new BootstrapService(settings, directory, listeners.tls());
             ActorSystemSetup setup = ActorSystemSetup.create(

@@ -7,9 +7,12 @@ import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
 import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.security.audit.AuditLog;
+import io.millrace.broker.security.authorization.AclAuthorizer;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
+import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Optional;
+import java.util.function.Supplier;
 
 /** The objects that {@link Broker} creates before the actor system starts. It also closes those that need closing. */
 record BrokerResources(
@@ -26,6 +29,14 @@ record BrokerResources(
     /** Returns the source of TLS engines, or empty if security is off. */
     Optional<BrokerTls> tls() {
         return connections.tls();
+    }
+
+    /** Returns an authorizer that applies the ACLs of this metadata if security is enabled. */
+    Authorizer authorizer(Supplier<ClusterMetadata> metadata) {
+        return settings.security().enabled()
+                ? new AclAuthorizer(
+                        settings.security().superUsers(), () -> metadata.get().security())
+                : authorizer;
     }
 
     /** Returns the cluster id. It is empty only before the broker has joined, when it exchanges nothing with peers. */

@@ -147,6 +147,7 @@ final class CoreServices {
                 groupLimits,
                 AssignorRegistry.discover(),
                 shared.metadata(),
+                resources.authorizer(shared.metadata()::current),
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
                 LocalReplicaHost.GROUPS_SEGMENT_BYTES);

@@ -80,7 +80,7 @@ final class RequestServices {
 
         Apis.Backend backend = new Apis.Backend(
                 newAuthenticator(),
-                new AccessControl(resources.authorizer(), resources.audit()),
+                new AccessControl(resources.authorizer(topics::metadata), resources.audit()),
                 shared.metadata()::current,
                 resources.metrics()::scrape,
                 resources.dataDirectory()::clusterId,

@@ -18,8 +18,10 @@ import java.util.regex.Pattern;
  */
 public record ConfiguredValue(String key, Object value, Origin origin, Optional<String> location) {
     /** Matches keys whose values are hidden: Millrace's initial users, and the secrets of libraries. */
-    private static final Pattern SECRET =
-            Pattern.compile(".*(initial-users|password|secret|passphrase|credential|api-key|token).*");
+    private static final Pattern SECRET = Pattern.compile(
+            ".*(initial-users|password|passwd|secret|passphrase|credential|(api|access|private)-?key|token).*");
+
+    private static final Pattern URL_WITH_USER = Pattern.compile("://[^/@:]*:[^/@]*@");
 
     /** The sources of a value, in order of increasing precedence. */
     public enum Origin {
@@ -56,7 +58,7 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
         String key = entry.getKey();
         ConfigOrigin origin = entry.getValue().origin();
         String description = origin.description();
-        Object value = SECRET.matcher(key.toLowerCase(Locale.ROOT)).matches()
+        Object value = isSecret(key, entry.getValue().unwrapped())
                 ? "(not shown)"
                 : entry.getValue().unwrapped();
         if (description.startsWith(SettingsLoader.ORIGIN_ENVIRONMENT)) {
@@ -77,6 +79,19 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
                 ? new ConfiguredValue(key, value, Origin.DEFAULT, Optional.empty())
                 : new ConfiguredValue(
                         key, value, Origin.FILE, Optional.of(origin.filename() + ":" + origin.lineNumber()));
+    }
+
+    /** Also searches lists, which can contain objects with keys of their own. */
+    private static boolean isSecret(String key, Object value) {
+        if (SECRET.matcher(key.toLowerCase(Locale.ROOT)).matches()) {
+            return true;
+        } else if (value instanceof Map<?, ?> object) {
+            return object.entrySet().stream()
+                    .anyMatch(field -> isSecret(String.valueOf(field.getKey()), field.getValue()));
+        } else if (value instanceof List<?> list) {
+            return list.stream().anyMatch(element -> isSecret(key, element));
+        }
+        return value instanceof String text && URL_WITH_USER.matcher(text).find();
     }
 
     /**

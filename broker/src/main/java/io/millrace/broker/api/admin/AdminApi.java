@@ -72,6 +72,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntPredicate;
+import java.util.function.Supplier;
 
 /** The operations that administer topics, reassignments, leaders, brokers and voters. */
 public final class AdminApi {
@@ -115,7 +116,16 @@ public final class AdminApi {
     }
 
     public CompletionStage<CreateTopicResponse> createTopic(CreateTopicRequest request, RequestContext context) {
-        access.require(context, Operation.CREATE, Resource.topic(request.getName()));
+        return access.change(
+                context,
+                Operation.CREATE,
+                Resource.topic(request.getName()),
+                "create-topic",
+                AuditDetails.of(request),
+                () -> create(request, context));
+    }
+
+    private CompletionStage<CreateTopicResponse> create(CreateTopicRequest request, RequestContext context) {
         Optional<String> problem = TopicName.validationErrorForCreate(request.getName());
         if (problem.isPresent()) {
             throw new ApiError.InvalidTopicName(request.getName(), problem.get()).asException();
@@ -136,7 +146,18 @@ public final class AdminApi {
     }
 
     public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.topic(request.getName()));
+        Resource topic = Resource.topic(request.getName());
+        boolean altersSettings = request.getSettingsCount() > 0 || request.getResetSettingsCount() > 0;
+        if (altersSettings) {
+            access.require(context, Operation.ALTER_CONFIGS, topic);
+        }
+        if (!altersSettings || request.getPartitions() != 0 || request.getAssignmentCount() > 0) {
+            access.require(context, Operation.ALTER, topic);
+        }
+        return access.audited(context, topic, "alter-topic", AuditDetails.of(request), () -> alter(request, context));
+    }
+
+    private CompletionStage<AlterTopicResponse> alter(AlterTopicRequest request, RequestContext context) {
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
@@ -176,7 +197,12 @@ public final class AdminApi {
     }
 
     public CompletionStage<DeleteTopicResponse> deleteTopic(DeleteTopicRequest request, RequestContext context) {
-        access.require(context, Operation.DELETE, Resource.topic(request.getName()));
+        Resource topic = Resource.topic(request.getName());
+        return access.change(
+                context, Operation.DELETE, topic, "delete-topic", Map.of(), () -> delete(request, context));
+    }
+
+    private CompletionStage<DeleteTopicResponse> delete(DeleteTopicRequest request, RequestContext context) {
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be deleted").asException();
         }
@@ -219,7 +245,15 @@ public final class AdminApi {
 
     public CompletionStage<ReassignmentPlan> reassignPartitions(
             ReassignPartitionsRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
+        return alterCluster(
+                context,
+                "reassign-partitions",
+                AuditDetails.of(request),
+                request.getDryRun(),
+                () -> reassign(request, context));
+    }
+
+    private CompletionStage<ReassignmentPlan> reassign(ReassignPartitionsRequest request, RequestContext context) {
         if (request.hasTopic()) {
             if (request.getPartitionsCount() > 0) {
                 throw new ApiError.InvalidRequest("partitions", "cannot be combined with topic").asException();
@@ -249,7 +283,16 @@ public final class AdminApi {
 
     public CompletionStage<RebalanceReplicasResponse> rebalanceReplicas(
             RebalanceReplicasRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
+        return alterCluster(
+                context,
+                "rebalance-replicas",
+                Map.of("stop", request.getStop()),
+                request.getDryRun(),
+                () -> balanceReplicas(request, context));
+    }
+
+    private CompletionStage<RebalanceReplicasResponse> balanceReplicas(
+            RebalanceReplicasRequest request, RequestContext context) {
         if (request.getStop() && request.getDryRun()) {
             throw new ApiError.InvalidRequest("stop", "cannot be combined with dry_run").asException();
         }
@@ -264,43 +307,53 @@ public final class AdminApi {
     public CompletionStage<ListReassignmentsResponse> listReassignments(
             ListReassignmentsRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return CompletableFuture.completedFuture(ReassignmentConversions.reassignments(topics.metadata(), leaders));
+        return CompletableFuture.completedFuture(
+                ReassignmentConversions.reassignments(topics.metadata(), leaders, access.visibleTopics(context)));
     }
 
     public CompletionStage<ReassignmentPlan> drainBroker(DrainBrokerRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
-        return controllerClient
-                .setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(context))
-                .thenApply(ReassignmentConversions::plan);
+        return alterCluster(
+                context,
+                "drain-broker",
+                Map.of("brokerId", request.getBrokerId()),
+                request.getDryRun(),
+                () -> controllerClient
+                        .setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(context))
+                        .thenApply(ReassignmentConversions::plan));
     }
 
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
-        return controllerClient
-                .setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(context))
-                .thenApply(done -> UndrainBrokerResponse.getDefaultInstance());
+        return alterCluster(
+                context, "undrain-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerClient
+                        .setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(context))
+                        .thenApply(done -> UndrainBrokerResponse.getDefaultInstance()));
     }
 
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
-        return controllerClient
-                .unregister(request.getBrokerId(), timeout(context))
-                .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance());
+        return alterCluster(
+                context, "unregister-broker", Map.of("brokerId", request.getBrokerId()), false, () -> controllerClient
+                        .unregister(request.getBrokerId(), timeout(context))
+                        .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance()));
     }
 
     public CompletionStage<AlterBrokerConfigResponse> alterBrokerConfig(
             AlterBrokerConfigRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER_CONFIGS, Resource.CLUSTER);
-        return controllerClient
-                .alterBrokerSettings(
-                        ConfigConversions.broker(request),
-                        ConfigConversions.settings(request),
-                        ConfigConversions.reset(request),
-                        timeout(context))
-                .thenApply(changed -> AlterBrokerConfigResponse.newBuilder()
-                        .setChanged(changed)
-                        .build());
+        return access.change(
+                context,
+                Operation.ALTER_CONFIGS,
+                Resource.CLUSTER,
+                "alter-broker-config",
+                AuditDetails.of(request),
+                () -> controllerClient
+                        .alterBrokerSettings(
+                                ConfigConversions.broker(request),
+                                ConfigConversions.settings(request),
+                                ConfigConversions.reset(request),
+                                timeout(context))
+                        .thenApply(changed -> AlterBrokerConfigResponse.newBuilder()
+                                .setChanged(changed)
+                                .build()));
     }
 
     public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
@@ -315,7 +368,8 @@ public final class AdminApi {
 
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return CompletableFuture.completedFuture(ReassignmentConversions.brokers(topics.metadata(), leaders, alive));
+        return CompletableFuture.completedFuture(
+                ReassignmentConversions.brokers(topics.metadata(), leaders, alive, access.visibleTopics(context)));
     }
 
     public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, RequestContext context) {
@@ -332,13 +386,21 @@ public final class AdminApi {
     }
 
     public CompletionStage<ChangeVoterResponse> addVoter(ChangeVoterRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
-        return setVoter(request.getBrokerId(), true, context);
+        return alterCluster(
+                context,
+                "add-voter",
+                Map.of("brokerId", request.getBrokerId()),
+                false,
+                () -> setVoter(request.getBrokerId(), true, context));
     }
 
     public CompletionStage<ChangeVoterResponse> removeVoter(ChangeVoterRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
-        return setVoter(request.getBrokerId(), false, context);
+        return alterCluster(
+                context,
+                "remove-voter",
+                Map.of("brokerId", request.getBrokerId()),
+                false,
+                () -> setVoter(request.getBrokerId(), false, context));
     }
 
     private CompletionStage<ChangeVoterResponse> setVoter(int broker, boolean voter, RequestContext context) {
@@ -366,15 +428,30 @@ public final class AdminApi {
 
     public CompletionStage<TransferLeaderResponse> transferLeader(
             TransferLeaderRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
-        return leaderTransfers
-                .transfer(request.getTopic(), request.getPartition(), request.getBrokerId(), timeout(context))
-                .thenApply(done -> TransferLeaderResponse.getDefaultInstance());
+        return alterCluster(
+                context,
+                "transfer-leader",
+                Map.of(
+                        "topic",
+                        request.getTopic(),
+                        "partition",
+                        request.getPartition(),
+                        "brokerId",
+                        request.getBrokerId()),
+                false,
+                () -> leaderTransfers
+                        .transfer(request.getTopic(), request.getPartition(), request.getBrokerId(), timeout(context))
+                        .thenApply(done -> TransferLeaderResponse.getDefaultInstance()));
     }
 
     public CompletionStage<RebalanceLeadersResponse> rebalanceLeaders(
             RebalanceLeadersRequest request, RequestContext context) {
-        access.require(context, Operation.ALTER, Resource.CLUSTER);
+        return alterCluster(
+                context, "rebalance-leaders", Map.of(), request.getDryRun(), () -> balanceLeaders(request, context));
+    }
+
+    private CompletionStage<RebalanceLeadersResponse> balanceLeaders(
+            RebalanceLeadersRequest request, RequestContext context) {
         return leaderTransfers.rebalance(request.getDryRun(), timeout(context)).thenApply(plan -> {
             RebalanceLeadersResponse.Builder response = RebalanceLeadersResponse.newBuilder();
             plan.moves()
@@ -391,6 +468,17 @@ public final class AdminApi {
                             .setAfter(plan.loadAfter().getOrDefault(broker, carried))));
             return response.build();
         });
+    }
+
+    /** Requires ALTER on the cluster, and audits the change unless it is a dry run. */
+    private <T> CompletionStage<T> alterCluster(
+            RequestContext context,
+            String action,
+            Map<String, ?> details,
+            boolean dryRun,
+            Supplier<CompletionStage<T>> change) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
+        return dryRun ? change.get() : access.audited(context, Resource.CLUSTER, action, details, change);
     }
 
     private Duration timeout(RequestContext context) {

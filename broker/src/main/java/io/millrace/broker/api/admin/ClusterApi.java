@@ -74,7 +74,7 @@ public final class ClusterApi {
 
     public CompletionStage<GetHealthResponse> getHealth(GetHealthRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return health.check().thenApply(this::toResponse);
+        return health.check().thenApply(report -> toResponse(report.withTopics(access.visibleTopics(context))));
     }
 
     private GetHealthResponse toResponse(HealthReport report) {

@@ -11,9 +11,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /** Human-readable reasons why the drain of a broker cannot complete. */
 final class DrainBlockers {
+    private static final String HIDDEN = "a partition of a topic that the caller may not describe is blocked";
+
     private final ClusterMetadata metadata;
     private final LeaderView leaders;
     /** The reason why each partition cannot be reassigned, by partition name. */
@@ -38,7 +41,7 @@ final class DrainBlockers {
      * Describes the first blocked partition and counts the others. Returns empty if none is blocked or the broker is
      * not draining.
      */
-    Optional<String> of(int broker) {
+    Optional<String> of(int broker, Predicate<String> visibleTopics) {
         if (!metadata.draining().contains(broker)) {
             return Optional.empty();
         }
@@ -46,7 +49,9 @@ final class DrainBlockers {
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 if (topic.hasReplicaOn(broker, partition)) {
-                    blockedReason(topic, partition).ifPresent(found::add);
+                    blockedReason(topic, partition)
+                            .map(reason -> visibleTopics.test(topic.name()) ? reason : HIDDEN)
+                            .ifPresent(found::add);
                 }
             }
         }

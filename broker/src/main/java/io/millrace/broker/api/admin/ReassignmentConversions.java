@@ -25,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** Conversions from replica placement and reassignments to protobuf messages. */
@@ -81,9 +82,11 @@ final class ReassignmentConversions {
                 .build();
     }
 
-    static ListReassignmentsResponse reassignments(ClusterMetadata metadata, LeaderView leaders) {
+    static ListReassignmentsResponse reassignments(
+            ClusterMetadata metadata, LeaderView leaders, Predicate<String> visibleTopics) {
         ListReassignmentsResponse.Builder response = ListReassignmentsResponse.newBuilder();
-        ActiveReassignment.all(metadata, leaders)
+        ActiveReassignment.all(metadata, leaders).stream()
+                .filter(move -> visibleTopics.test(move.topic()))
                 .forEach(move -> response.addReassignments(Reassignment.newBuilder()
                         .setTopic(move.topic())
                         .setPartition(move.partition())
@@ -104,7 +107,8 @@ final class ReassignmentConversions {
         };
     }
 
-    static ListBrokersResponse brokers(ClusterMetadata metadata, LeaderView leaders, IntPredicate alive) {
+    static ListBrokersResponse brokers(
+            ClusterMetadata metadata, LeaderView leaders, IntPredicate alive, Predicate<String> visibleTopics) {
         Map<Integer, Integer> replicas = new HashMap<>();
         Map<Integer, Integer> led = new HashMap<>();
         Map<Integer, Integer> reassigning = new HashMap<>();
@@ -142,7 +146,7 @@ final class ReassignmentConversions {
                     .setLeaders(led.getOrDefault(id, 0))
                     .setReassigning(reassigning.getOrDefault(id, 0))
                     .setMetadataVoter(metadata.quorum().includes(id))
-                    .setBlockedReason(blockers.of(id).orElse("")));
+                    .setBlockedReason(blockers.of(id, visibleTopics).orElse("")));
         }
         return response.build();
     }

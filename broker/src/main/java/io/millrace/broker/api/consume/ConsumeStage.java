@@ -24,6 +24,7 @@ import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.ConsumeRequest;
 import io.millrace.protocol.v1.ConsumeResponse;
+import io.millrace.protocol.v1.ConsumeSubscription;
 import io.millrace.protocol.v1.FetchOffsetsRequest;
 import io.millrace.protocol.v1.FetchOffsetsResponse;
 import io.millrace.protocol.v1.FetchRequest;
@@ -126,11 +127,11 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
             ConsumeRequest request = grab(in);
             try {
                 if (session == null && request.hasSubscribe()) {
+                    ConsumeSubscription subscription = request.getSubscribe();
+                    groups.authorizeMember(subscription.getGroup(), subscription.getTopicsList(), caller);
                     session = new ConsumeSession(
-                            ConsumeOptions.of(request.getSubscribe()),
-                            this,
-                            ConsumeStage::nowMillis,
-                            () -> UUID.randomUUID().toString());
+                            ConsumeOptions.of(subscription), this, ConsumeStage::nowMillis, () -> UUID.randomUUID()
+                                    .toString());
                 } else if (session != null && request.hasCommit()) {
                     session.onCommit(request.getCommit());
                 } else {
@@ -232,7 +233,7 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
 
         @Override
         public void leave(LeaveGroupRequest request, RequestCallback<LeaveGroupResponse> callback) {
-            send(() -> groups.leaveGroup(request, caller), callback);
+            send(() -> groups.leaveUnchecked(request, caller), callback);
         }
 
         @Override

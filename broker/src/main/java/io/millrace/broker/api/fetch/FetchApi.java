@@ -134,23 +134,13 @@ public final class FetchApi {
         Map<String, ApiError> denied = authorize(request, context.caller());
         ReadLimits limits = ReadLimits.of(request, bytesMax);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
-        try {
-            return fetch(
-                            request,
-                            denied,
-                            limits,
-                            timeouts.timeoutMillis(context.caller(), limits.waitMillis()),
-                            context,
-                            reservation)
-                    .whenComplete((response, thrown) -> {
-                        if (thrown != null) {
-                            reservation.release();
-                        }
-                    });
-        } catch (RuntimeException e) {
-            reservation.release();
-            throw e;
-        }
+        return reservation.releaseOnFailure(() -> fetch(
+                request,
+                denied,
+                limits,
+                timeouts.timeoutMillis(context.caller(), limits.waitMillis()),
+                context,
+                reservation));
     }
 
     /** Handles one request of a stream. The stage never fails: an error becomes part of the response. */
@@ -225,6 +215,7 @@ public final class FetchApi {
                 deadline,
                 reservation);
         Function<PartitionReply.Fetched, OutboundResponse<FetchResponse>> response = found -> {
+            access.require(context.caller(), Operation.READ, Resource.topic(target.topic())); // again, after the wait
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());
             reservation.resize(result.heapBytes());
             return new OutboundResponse<>(
@@ -282,7 +273,25 @@ public final class FetchApi {
         CompletableFuture.delayedExecutor(SLOW_PARTITION_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS, executor)
                 .execute(multiFetch::skipSlowPartitions);
         return outcomes.thenApplyAsync(
-                all -> response(all, request.getFormat(), limits.maxBytes(), reservation), executor);
+                all -> response(
+                        reauthorized(all, context.caller()), request.getFormat(), limits.maxBytes(), reservation),
+                executor);
+    }
+
+    /** Replaces the results of topics to which the caller has lost access while the fetch was waiting. */
+    private List<MultiPartitionFetch.Outcome> reauthorized(
+            List<MultiPartitionFetch.Outcome> outcomes, RequestContext caller) {
+        Map<String, ApiError> denied = access.deniedTopics(
+                caller,
+                Operation.READ,
+                outcomes.stream().filter(outcome -> outcome.fetched() != null).map(outcome -> outcome.spec()
+                        .topic()));
+        return outcomes.stream()
+                .map(outcome -> denied.containsKey(outcome.spec().topic())
+                        ? new MultiPartitionFetch.Outcome(
+                                outcome.spec(), null, denied.get(outcome.spec().topic()))
+                        : outcome)
+                .toList();
     }
 
     private MultiPartitionFetch.FetchSpec fetchSpec(

@@ -132,9 +132,14 @@ final class PartitionSubscription {
                         Pair.create(next.first(), new OutboundResponse<>(next.second(), reservation::release))));
     }
 
-    /** Looks up the partition for the next read. A stream is long-lived, so the caller may have lost access. */
-    private PartitionTarget target() {
+    /** Runs before and after each read, because a stream is long-lived and the caller may lose access. */
+    private void authorize() {
         access.require(context.caller(), Operation.READ, Resource.topic(request.getTopic()));
+    }
+
+    /** Looks up the partition for the next read. */
+    private PartitionTarget target() {
+        authorize();
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
         if (topicId >= 0 && topicId != target.topicId()) {
             throw new ApiError.UnknownTopic(request.getTopic()).asException();
@@ -185,6 +190,7 @@ final class PartitionSubscription {
         return context.fetch(target, fetch, waitUntil + requestTimeout.toMillis(), reservation)
                 .thenApplyAsync(
                         fetched -> {
+                            authorize();
                             FetchResult result = FetchResult.of(fetched, format, offset, maxBytes);
                             reservation.resize(result.heapBytes());
                             if (fetched.batches().isEmpty()) {

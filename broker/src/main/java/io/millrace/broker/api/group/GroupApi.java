@@ -1,5 +1,11 @@
 package io.millrace.broker.api.group;
 
+import static io.millrace.broker.api.group.GroupRequestValidator.check;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkSize;
+import static io.millrace.broker.api.group.GroupRequestValidator.membership;
+
 import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
@@ -9,7 +15,6 @@ import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
-import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -56,7 +61,6 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /**
  * The operations on consumer groups and their offsets. They validate requests and forward them to the
@@ -65,18 +69,11 @@ import java.util.stream.Stream;
 public final class GroupApi {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final long OFFSET_LOOKUP_TIMEOUT_MILLIS = 3_000;
-    private static final int NAME_LENGTH_MAX = 249;
-    private static final int PATTERN_LENGTH_MAX = 1_000;
-    private static final int TOPICS_MAX = 1_000;
     private static final int PARTITIONS_MAX = 10_000;
     private static final int METADATA_BYTES_MAX = 4_096;
-    /** The size limit of a request, which must fit easily into an inter-broker frame. */
-    private static final int REQUEST_BYTES_MAX = 1 << 20;
-
-    private static final long SESSION_TIMEOUT_MILLIS_DEFAULT = 30_000;
-    private static final long REBALANCE_TIMEOUT_MILLIS_DEFAULT = 300_000;
 
     private final AccessControl access;
+    private final GroupAccess groupAccess;
     private final TopicLookup topics;
     private final GroupCoordinatorClient groups;
     private final HighWatermarkCache highWatermarks;
@@ -89,6 +86,7 @@ public final class GroupApi {
             HighWatermarkCache highWatermarks,
             RequestTimeouts timeouts) {
         this.access = access;
+        this.groupAccess = new GroupAccess(access);
         this.topics = topics;
         this.groups = groups;
         this.highWatermarks = highWatermarks;
@@ -97,9 +95,13 @@ public final class GroupApi {
 
     // Members.
 
+    /** Throws NOT_AUTHORIZED unless the caller may be a member of the group, with a subscription to these topics. */
+    public void authorizeMember(String group, List<String> subscribed, RequestContext context) {
+        groupAccess.requireMember(context, group, subscribed);
+    }
+
     public CompletionStage<HeartbeatResponse> heartbeat(HeartbeatRequest request, RequestContext context) {
-        access.require(context, Operation.READ, Resource.group(request.getGroup()));
-        access.requireTopics(context, Operation.DESCRIBE, request.getSubscription().getTopicsList().stream());
+        authorizeMember(request.getGroup(), request.getSubscription().getTopicsList(), context);
         checkName("group", request.getGroup());
         checkName("member_id", request.getMemberId());
         checkSize(request.getSerializedSize());
@@ -113,7 +115,9 @@ public final class GroupApi {
                 request.getGroup(),
                 request.getMemberId(),
                 request.getMemberEpoch(),
-                request.hasSubscription() ? Optional.of(membership(request.getSubscription())) : Optional.empty(),
+                request.hasSubscription()
+                        ? Optional.of(membership(request.getSubscription(), context))
+                        : Optional.empty(),
                 owned);
         return groups.ask(
                         request.getGroup(),
@@ -121,58 +125,19 @@ public final class GroupApi {
                         GroupReply.Assigned.class,
                         wait,
                         timeouts.timeoutMillis(context, TIMEOUT.plusMillis(wait)))
-                .thenApply(assigned -> HeartbeatResponse.newBuilder()
-                        .setMemberEpoch(assigned.memberEpoch())
-                        .addAllAssignment(GroupConversions.partitions(assigned.assignment(), assigned.topicNames()))
-                        .setHeartbeatIntervalMillis((int) assigned.heartbeatIntervalMillis())
-                        .setSessionTimeoutMillis((int) assigned.sessionTimeoutMillis())
-                        .setRebalanceTimeoutMillis((int) assigned.rebalanceTimeoutMillis())
-                        .build());
-    }
-
-    private static MemberSettings membership(io.millrace.protocol.v1.MemberSubscription requested) {
-        check(
-                requested.getTopicsCount() <= TOPICS_MAX,
-                "topics",
-                "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
-        for (String topic : requested.getTopicsList()) {
-            TopicName.validationErrorForCreate(topic).ifPresent(problem -> {
-                throw new ApiError.InvalidTopicName(topic, problem).asException();
-            });
-        }
-        check(
-                requested.getPattern().length() <= PATTERN_LENGTH_MAX,
-                "pattern",
-                "must have at most " + PATTERN_LENGTH_MAX + " characters");
-        checkOptional("instance_id", requested.getInstanceId());
-        checkOptional("rack", requested.getRack());
-        checkOptional("assignor", requested.getAssignor());
-        return new MemberSettings(
-                new TreeSet<>(requested.getTopicsList()),
-                requested.getPattern(),
-                requested.getInstanceId(),
-                requested.getRack(),
-                requested.getAssignor(),
-                millis(
-                        "session_timeout_millis",
-                        requested.getSessionTimeoutMillis(),
-                        SESSION_TIMEOUT_MILLIS_DEFAULT,
-                        1_800_000),
-                millis(
-                        "rebalance_timeout_millis",
-                        requested.getRebalanceTimeoutMillis(),
-                        REBALANCE_TIMEOUT_MILLIS_DEFAULT,
-                        86_400_000));
-    }
-
-    private static long millis(String field, int requested, long defaultMillis, long max) {
-        long millis = Integer.toUnsignedLong(requested);
-        check(millis == 0 || (millis >= 1_000 && millis <= max), field, "must be 0 or between 1000 and " + max);
-        return millis == 0 ? defaultMillis : millis;
+                .thenApply(assigned -> {
+                    groupAccess.requireAssignment(context, request.getGroup(), assigned);
+                    return GroupConversions.heartbeat(assigned);
+                });
     }
 
     public CompletionStage<LeaveGroupResponse> leaveGroup(LeaveGroupRequest request, RequestContext context) {
         access.require(context, Operation.READ, Resource.group(request.getGroup()));
+        return leaveUnchecked(request, context);
+    }
+
+    /** Removes a member that the broker runs for the caller. It must leave even if the caller has lost its rights. */
+    public CompletionStage<LeaveGroupResponse> leaveUnchecked(LeaveGroupRequest request, RequestContext context) {
         checkName("group", request.getGroup());
         checkName("member_id", request.getMemberId());
         return groups.ask(
@@ -299,14 +264,11 @@ public final class GroupApi {
                         timeout(context))
                 .thenApply(offsets -> {
                     FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
-                    Map<String, ApiError> denied = request.getPartitionsCount() == 0
-                            ? access.deniedTopics(context, Operation.DESCRIBE, offsets.topicNames().values().stream())
-                            : Map.of();
                     for (GroupReply.OffsetEntry offset : offsets.offsets()) {
                         String topic = offsets.topicNames()
                                 .getOrDefault(offset.partition().topicId(), "");
                         if (request.getPartitionsCount() == 0
-                                ? !denied.containsKey(topic)
+                                ? access.visibleTopics(context).test(topic)
                                 : requested.contains(offset.partition())) {
                             response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
                         }
@@ -319,6 +281,17 @@ public final class GroupApi {
         access.require(context, Operation.READ, Resource.group(request.getGroup()));
         access.requireTopics(
                 context, Operation.READ, request.getPartitionsList().stream().map(TopicPartitions::getTopic));
+        return request.getDryRun()
+                ? reset(request, context)
+                : access.audited(
+                        context,
+                        Resource.group(request.getGroup()),
+                        "reset-offsets",
+                        GroupConversions.auditDetails(request),
+                        () -> reset(request, context));
+    }
+
+    private CompletionStage<ResetOffsetsResponse> reset(ResetOffsetsRequest request, RequestContext context) {
         checkName("group", request.getGroup());
         GroupCoordinatorClient.ResetTarget to = resetTarget(request);
         List<PartitionTarget> chosen = targets(request.getPartitionsList());
@@ -403,18 +376,18 @@ public final class GroupApi {
         long timeout = timeout(context);
         return groups.describe(group, timeout, Math.min(timeout, OFFSET_LOOKUP_TIMEOUT_MILLIS))
                 .thenApply(description -> {
-                    Stream<String> consumed = description.group().topicNames().values().stream();
-                    if (!access.deniedTopics(context, Operation.DESCRIBE, consumed)
-                            .isEmpty()) {
-                        throw access.deny(context, Operation.DESCRIBE, Resource.topic(""))
-                                .asException();
-                    }
+                    groupAccess.requireDescription(context, description.group());
                     return description;
                 });
     }
 
     public CompletionStage<DeleteGroupResponse> deleteGroup(DeleteGroupRequest request, RequestContext context) {
-        access.require(context, Operation.DELETE, Resource.group(request.getGroup()));
+        Resource group = Resource.group(request.getGroup());
+        return access.change(
+                context, Operation.DELETE, group, "delete-group", Map.of(), () -> delete(request, context));
+    }
+
+    private CompletionStage<DeleteGroupResponse> delete(DeleteGroupRequest request, RequestContext context) {
         checkName("group", request.getGroup());
         return groups.ask(
                         request.getGroup(),
@@ -463,28 +436,6 @@ public final class GroupApi {
             });
         }
         return all;
-    }
-
-    private static void checkName(String field, String name) {
-        check(!name.isEmpty(), field, "must not be empty");
-        checkOptional(field, name);
-    }
-
-    private static void checkOptional(String field, String name) {
-        check(name.length() <= NAME_LENGTH_MAX, field, "must have at most " + NAME_LENGTH_MAX + " characters");
-        check(name.chars().noneMatch(Character::isISOControl), field, "must not contain control characters");
-    }
-
-    private static void checkSize(int bytes) {
-        if (bytes > REQUEST_BYTES_MAX) {
-            throw new ApiError.MessageTooLarge("the request", bytes, REQUEST_BYTES_MAX).asException();
-        }
-    }
-
-    private static void check(boolean condition, String field, String rule) {
-        if (!condition) {
-            throw new ApiError.InvalidRequest(field, rule).asException();
-        }
     }
 
     private long timeout(RequestContext context) {

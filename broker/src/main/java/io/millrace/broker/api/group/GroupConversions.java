@@ -1,5 +1,6 @@
 package io.millrace.broker.api.group;
 
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.Member;
@@ -11,19 +12,53 @@ import io.millrace.protocol.v1.GroupMember;
 import io.millrace.protocol.v1.GroupPartition;
 import io.millrace.protocol.v1.GroupState;
 import io.millrace.protocol.v1.GroupSummary;
+import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.ListGroupsResponse;
 import io.millrace.protocol.v1.OffsetReset;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
 /** Conversions from group state to protobuf messages. */
 final class GroupConversions {
     private GroupConversions() {}
+
+    static HeartbeatResponse heartbeat(GroupReply.Assigned assigned) {
+        return HeartbeatResponse.newBuilder()
+                .setMemberEpoch(assigned.memberEpoch())
+                .addAllAssignment(partitions(assigned.assignment(), assigned.topicNames()))
+                .setHeartbeatIntervalMillis((int) assigned.heartbeatIntervalMillis())
+                .setSessionTimeoutMillis((int) assigned.sessionTimeoutMillis())
+                .setRebalanceTimeoutMillis((int) assigned.rebalanceTimeoutMillis())
+                .build();
+    }
+
+    static MemberSettings.Subscriber subscriber(RequestContext caller) {
+        return new MemberSettings.Subscriber(
+                caller.principal().name(),
+                caller.connection().remoteAddress().getAddress().getHostAddress());
+    }
+
+    static Map<String, Object> auditDetails(ResetOffsetsRequest request) {
+        return Map.of(
+                "to",
+                switch (request.getToCase()) {
+                    case OFFSET -> "offset " + request.getOffset();
+                    case TIMESTAMP_MILLIS -> "timestamp " + request.getTimestampMillis();
+                    default -> request.getToCase().name().toLowerCase(Locale.ROOT);
+                },
+                "partitions",
+                request.getPartitionsList().stream()
+                        .map(of -> of.getTopic() + " " + of.getPartitionsList())
+                        .toList());
+    }
 
     static List<TopicPartitions> partitions(Collection<PartitionKey> partitions, SortedMap<Long, String> names) {
         SortedMap<Long, TopicPartitions.Builder> byTopic = new TreeMap<>();

@@ -41,6 +41,7 @@ import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.storage.DiskReport;
+import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
@@ -106,12 +107,15 @@ public final class InspectionApi {
     /** Returns this broker's metrics in the Prometheus text format. */
     public String metrics(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return sources.metrics().get();
+        String all = sources.metrics().get();
+        return access.authorizer().isSuperUser(context.principal())
+                ? all
+                : MetricsFilter.apply(all, resource -> access.allows(context, Operation.DESCRIBE, resource));
     }
 
     public CompletionStage<HealthReport> health(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return sources.health().check();
+        return sources.health().check().thenApply(report -> report.withTopics(access.visibleTopics(context)));
     }
 
     public Configuration configuration(RequestContext context) {
@@ -232,8 +236,27 @@ public final class InspectionApi {
                 .thenApply(description -> new ControllerPage(
                         metadata.controllerEpoch(),
                         metadata.controllerId(),
-                        ActiveReassignments.of(ActiveReassignment.all(metadata, sources.leaders())),
-                        description));
+                        ActiveReassignments.of(ActiveReassignment.all(metadata, sources.leaders()).stream()
+                                .filter(move -> access.visibleTopics(context).test(move.topic()))
+                                .toList()),
+                        access.allows(context, Operation.ALTER, Resource.CLUSTER)
+                                ? description
+                                : withoutFreeText(description)));
+    }
+
+    /** Removes the texts that can name any topic or user. A caller that may alter the ACLs could see those anyway. */
+    private static ControllerReply.Description withoutFreeText(ControllerReply.Description all) {
+        return new ControllerReply.Description(
+                all.brokerId(),
+                all.phase(),
+                all.epoch(),
+                all.since(),
+                all.waiting(),
+                all.offlinePartitions(),
+                all.underReplicated(),
+                "",
+                "",
+                List.of());
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.inspection;
 
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.millrace.broker.config.ConfiguredValue;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
@@ -126,7 +127,7 @@ public final class Views {
     public record GroupMember(
             String memberId,
             long epoch,
-            MemberSettings subscription,
+            @JsonIgnoreProperties("subscriber") MemberSettings subscription,
             List<String> assignment,
             List<String> revoking,
             boolean temporarilyLeft) {}

@@ -3,7 +3,9 @@ package io.millrace.broker.api.memory;
 import io.millrace.broker.error.ApiError;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * The memory budget for responses. Memory is reserved before records are read or written, and is held until the
@@ -136,6 +138,20 @@ public final class ResponseMemoryPool {
 
         public void release() {
             resize(0);
+        }
+
+        /** Starts an operation, and releases this reservation if the operation throws or its stage fails. */
+        public <T> CompletionStage<T> releaseOnFailure(Supplier<CompletionStage<T>> operation) {
+            try {
+                return operation.get().whenComplete((result, thrown) -> {
+                    if (thrown != null) {
+                        release();
+                    }
+                });
+            } catch (RuntimeException e) {
+                release();
+                throw e;
+            }
         }
 
         /** Releases a part of the reservation that was not used. */

@@ -90,17 +90,8 @@ public final class ProduceApi {
     /** Writes one request. The response is charged to the context's account until that is closed. */
     public CompletionStage<ProduceResponse> produce(ProduceRequest request, WriteContext context) {
         ResponseMemoryPool.Reservation reservation = context.newReservation();
-        try {
-            return produce(request, timeouts.timeoutMillis(context.caller()), context, reservation)
-                    .whenComplete((response, thrown) -> {
-                        if (thrown != null) {
-                            reservation.release();
-                        }
-                    });
-        } catch (RuntimeException e) {
-            reservation.release();
-            throw e;
-        }
+        return reservation.releaseOnFailure(
+                () -> produce(request, timeouts.timeoutMillis(context.caller()), context, reservation));
     }
 
     /**

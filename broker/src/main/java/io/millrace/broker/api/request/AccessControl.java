@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,11 @@ public final class AccessControl {
     public boolean allows(RequestContext caller, Operation operation, Resource resource) {
         caller.session().checkValid();
         return authorizer.allows(caller.principal(), address(caller), operation, resource);
+    }
+
+    /** Returns a filter for the names of the topics that the caller may describe. */
+    public Predicate<String> visibleTopics(RequestContext caller) {
+        return topic -> allows(caller, Operation.DESCRIBE, Resource.topic(topic));
     }
 
     /**

@@ -464,6 +464,9 @@ public final class ErrorDescriptions {
 
     /** Returns whether the error may be temporary. */
     public static boolean isTransient(ApiError apiError) {
+        if (apiError instanceof ApiError.SessionExpired) {
+            return false; // A client can retry with a new session, but a stream cannot.
+        }
         ErrorDescription description = describe(apiError);
         return description.code() == Code.UNAVAILABLE
                 || !description.retryDelay().equals(NO_RETRY);

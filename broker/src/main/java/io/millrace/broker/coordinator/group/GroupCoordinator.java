@@ -250,22 +250,29 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
                 .atInfo()
                 .addKeyValue("term", term)
                 .log("Loaded {} groups from {} in term {}", table.groups().size(), replica, term);
-        write(loaded.topicsChanged(TopicsSnapshot.of(metadataState.metadata()), now)
-                .records());
+        write(loaded.topicsChanged(topics(), now).records());
         whenReady.run();
     }
 
     private Behavior<ReplicaMessage> onMetadataChanged(MetadataChanged message) {
-        TopicsSnapshot before = TopicsSnapshot.of(metadataState.metadata());
+        TopicsSnapshot before = topics();
+        boolean sameRights = metadataState
+                .metadata()
+                .security()
+                .equals(message.state().metadata().security());
         metadataState = message.state();
-        TopicsSnapshot now = TopicsSnapshot.of(metadataState.metadata());
-        if (machine != null && !now.hasSameTopics(before)) {
+        TopicsSnapshot now = topics();
+        if (machine != null && !(sameRights && now.hasSameTopics(before))) {
             write(machine.topicsChanged(now, settings.monotonicMillis().getAsLong())
                     .records());
         } else if (machine == null && loadUntil != NO_OFFSET && loadedTo >= loadUntil && metadataState.caughtUp()) {
             serve();
         }
         return this;
+    }
+
+    private TopicsSnapshot topics() {
+        return TopicsSnapshot.of(metadataState.metadata(), settings.authorizer());
     }
 
     // Requests.

@@ -5,6 +5,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.observability.logging.AuditOutput;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -61,10 +62,14 @@ final class LogLevels {
                     .asException();
         } else if (isRoot && level.equals(INHERIT)) {
             throw new ApiError.InvalidRequest("level", "the ROOT logger has no parent to inherit from").asException();
+        } else if (name.equals(AuditOutput.LOGGER_NAME)) {
+            throw new ApiError.InvalidRequest("logger", "the level of the audit log cannot be changed").asException();
         } else if (!isRoot && !isKnown(name)) {
             throw new ErrorResponses.HttpException(
                     404, "UNKNOWN_LOGGER", "this process has no logger named '" + name + "' or below it");
         }
+        Logger audit = context().getLogger(AuditOutput.LOGGER_NAME);
+        audit.setLevel(audit.getEffectiveLevel()); // so that it no longer inherits a level
         context()
                 .getLogger(isRoot ? Logger.ROOT_LOGGER_NAME : name)
                 .setLevel(level.equals(INHERIT) ? null : Level.toLevel(level));

@@ -12,6 +12,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
@@ -33,8 +34,13 @@ final class ProcessEndpoints {
                 }),
                 HttpEndpoint.post("/api/v1/loggers", request -> {
                     access.require(request.caller(), Operation.ALTER_CONFIGS, Resource.CLUSTER);
-                    return CompletableFuture.completedFuture(
-                            Json.ok(LogLevels.change(Json.read(request.body(), LogLevels.Change.class))));
+                    LogLevels.Change change = Json.read(request.body(), LogLevels.Change.class);
+                    return access.audited(
+                            request.caller(),
+                            Resource.CLUSTER,
+                            "set-log-level",
+                            Map.of("logger", String.valueOf(change.logger()), "level", String.valueOf(change.level())),
+                            () -> CompletableFuture.completedFuture(Json.ok(LogLevels.change(change))));
                 }),
                 HttpEndpoint.get("/api/v1/threads", request -> {
                     access.require(request.caller(), Operation.DESCRIBE, Resource.CLUSTER);

@@ -3,6 +3,9 @@ package io.millrace.broker.observability.health;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * The problems that one broker reports.
@@ -13,6 +16,22 @@ import java.util.Optional;
 public record HealthReport(int brokerId, Instant at, Status status, List<Group> problems, HealthStatistics statistics) {
     public HealthReport {
         problems = List.copyOf(problems);
+    }
+
+    /** Returns a copy that lists only the partitions of the visible topics. The counts and the status stay the same. */
+    public HealthReport withTopics(Predicate<String> visible) {
+        List<Group> filtered = problems.stream()
+                .map(group -> new Group(
+                        group.problem(),
+                        group.severity(),
+                        group.count(),
+                        group.since(),
+                        group.remedy(),
+                        group.affected().stream()
+                                .filter(one -> one.topic().map(visible::test).orElse(true))
+                                .toList()))
+                .toList();
+        return new HealthReport(brokerId, at, status, filtered, statistics);
     }
 
     /** The severity of the worst problem. */
@@ -51,5 +70,12 @@ public record HealthReport(int brokerId, Instant at, Status status, List<Group> 
      *
      * @param since when this broker first saw it; it may have started earlier
      */
-    public record Affected(String subject, String detail, Instant since) {}
+    public record Affected(String subject, String detail, Instant since) {
+        private static final Pattern PARTITION_OR_REPLICA = Pattern.compile("(\\S+)-\\d+( on broker \\d+)?");
+
+        private Optional<String> topic() {
+            Matcher matcher = PARTITION_OR_REPLICA.matcher(subject);
+            return matcher.matches() ? Optional.of(matcher.group(1)) : Optional.empty();
+        }
+    }
 }

@@ -39,7 +39,7 @@ class ReassignmentConversionsTest {
                                         "orders", TOPIC, 0, List.of(1, 3), ReassignmentCause.REQUESTED))))
                 .next();
 
-        assertThat(ReassignmentConversions.reassignments(moving, new LeaderView())
+        assertThat(ReassignmentConversions.reassignments(moving, new LeaderView(), topic -> true)
                         .getReassignmentsList())
                 .extracting(Reassignment::getBlockedReason)
                 .containsExactly("orders-0 has no leader: it cannot be reassigned until a majority of its replicas,"
@@ -82,7 +82,7 @@ class ReassignmentConversionsTest {
 
     @Test
     void drainReportsBlockedReason() {
-        assertThat(ReassignmentConversions.brokers(metadata(2), new LeaderView(), broker -> true)
+        assertThat(ReassignmentConversions.brokers(metadata(2), new LeaderView(), broker -> true, topic -> true)
                         .getBrokersList())
                 .extracting(BrokerState::getDraining, BrokerState::getBlockedReason)
                 .containsExactly(

@@ -19,6 +19,7 @@ import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.Authorizer;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
@@ -91,6 +92,7 @@ class GroupCoordinatorTest {
                         new GroupStateMachine.Limits(100, 10, 1_000_000_000L, 2_000),
                         AssignorRegistry.builtIn(),
                         view,
+                        Authorizer.ALLOW_ALL,
                         () -> nowMillis,
                         () -> 0,
                         checkpointBytes),
@@ -120,7 +122,8 @@ class GroupCoordinatorTest {
                 GROUP,
                 member,
                 0,
-                Optional.of(new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", SESSION, 300_000)),
+                Optional.of(new MemberSettings(
+                        new TreeSet<>(Set.of("t")), "", "", "", "", SESSION, 300_000, Optional.empty())),
                 Set.of());
     }
 

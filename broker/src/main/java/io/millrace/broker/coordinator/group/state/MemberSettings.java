@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.group.state;
 
 import java.util.Collections;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
@@ -10,6 +11,7 @@ import java.util.TreeSet;
  * @param topics the names of the subscribed topics
  * @param pattern an RE2 expression; topics whose whole name matches are subscribed as well
  * @param assignor the name of the preferred assignor, or empty for no preference
+ * @param subscriber if present, the pattern matches only the topics that this client may read
  */
 public record MemberSettings(
         SortedSet<String> topics,
@@ -18,7 +20,17 @@ public record MemberSettings(
         String rack,
         String assignor,
         long sessionTimeoutMillis,
-        long rebalanceTimeoutMillis) {
+        long rebalanceTimeoutMillis,
+        Optional<Subscriber> subscriber) {
+
+    /**
+     * The client that sent a subscription.
+     *
+     * @param user the name of its principal
+     * @param host its IP address
+     */
+    public record Subscriber(String user, String host) {}
+
     public MemberSettings {
         topics = Collections.unmodifiableSortedSet(new TreeSet<>(topics));
     }
@@ -35,7 +47,8 @@ public record MemberSettings(
                 rack,
                 assignor,
                 Math.max(sessionTimeoutMillis, before.sessionTimeoutMillis),
-                Math.max(rebalanceTimeoutMillis, before.rebalanceTimeoutMillis));
+                Math.max(rebalanceTimeoutMillis, before.rebalanceTimeoutMillis),
+                subscriber);
     }
 
     boolean isStatic() {

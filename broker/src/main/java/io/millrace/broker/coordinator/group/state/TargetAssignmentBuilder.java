@@ -44,7 +44,11 @@ final class TargetAssignmentBuilder {
         } else {
             topics.all().stream()
                     .filter(topic -> membership.topics().contains(topic.name())
-                            || patterns.matches(membership.pattern(), topic.name()))
+                            || (patterns.matches(membership.pattern(), topic.name())
+                                    && membership
+                                            .subscriber()
+                                            .map(subscriber -> topics.isReadableBy(subscriber, topic))
+                                            .orElse(true)))
                     .forEach(subscribed::add);
         }
         for (TopicsSnapshot.Topic topic : subscribed) {

@@ -1,10 +1,15 @@
 package io.millrace.broker.coordinator.group.state;
 
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.Authorizer;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -32,6 +37,7 @@ public final class TopicsSnapshot {
     private final SortedMap<String, Topic> byName = new TreeMap<>();
     private final SortedMap<Long, Topic> byId = new TreeMap<>();
     private final long asOf;
+    private final Authorizer authorizer;
 
     /**
      * Creates a snapshot.
@@ -39,6 +45,11 @@ public final class TopicsSnapshot {
      * @param asOf the metadata log index; a missing topic whose id is not above it has been deleted
      */
     public TopicsSnapshot(Collection<Topic> topics, long asOf) {
+        this(topics, asOf, Authorizer.ALLOW_ALL);
+    }
+
+    private TopicsSnapshot(Collection<Topic> topics, long asOf, Authorizer authorizer) {
+        this.authorizer = authorizer;
         topics.forEach(topic -> {
             byName.put(topic.name(), topic);
             byId.put(topic.id(), topic);
@@ -46,7 +57,7 @@ public final class TopicsSnapshot {
         this.asOf = asOf;
     }
 
-    public static TopicsSnapshot of(ClusterMetadata metadata) {
+    public static TopicsSnapshot of(ClusterMetadata metadata, Authorizer authorizer) {
         List<Topic> topics = new ArrayList<>();
         for (TopicMetadata topic : metadata.topics().values()) {
             if (!TopicName.isInternal(topic.name())) {
@@ -61,7 +72,7 @@ public final class TopicsSnapshot {
                 topics.add(new Topic(topic.name(), topic.id(), racks));
             }
         }
-        return new TopicsSnapshot(topics, metadata.appliedIndex());
+        return new TopicsSnapshot(topics, metadata.appliedIndex(), authorizer);
     }
 
     /** Returns whether both snapshots have the same topics, regardless of their index. */
@@ -71,6 +82,14 @@ public final class TopicsSnapshot {
 
     Collection<Topic> all() {
         return byName.values();
+    }
+
+    boolean isReadableBy(MemberSettings.Subscriber subscriber, Topic topic) {
+        return authorizer.allows(
+                Principal.user(subscriber.user()),
+                InetSocketAddress.createUnresolved(subscriber.host(), 0),
+                Operation.READ,
+                Resource.topic(topic.name()));
     }
 
     Optional<Topic> named(String name) {

@@ -55,15 +55,15 @@ class GroupStateMachineTest {
     }
 
     private static MemberSettings of(String... topics) {
-        return new MemberSettings(new TreeSet<>(List.of(topics)), "", "", "", "", SESSION, REBALANCE);
+        return new MemberSettings(new TreeSet<>(List.of(topics)), "", "", "", "", SESSION, REBALANCE, Optional.empty());
     }
 
     private static MemberSettings instance(String id) {
-        return new MemberSettings(new TreeSet<>(Set.of("t")), "", id, "", "", SESSION, REBALANCE);
+        return new MemberSettings(new TreeSet<>(Set.of("t")), "", id, "", "", SESSION, REBALANCE, Optional.empty());
     }
 
     private static MemberSettings matching(String pattern) {
-        return new MemberSettings(new TreeSet<>(), pattern, "", "", "", SESSION, REBALANCE);
+        return new MemberSettings(new TreeSet<>(), pattern, "", "", "", SESSION, REBALANCE, Optional.empty());
     }
 
     private GroupReply join(String member, MemberSettings membership) {
@@ -146,7 +146,9 @@ class GroupStateMachineTest {
                 .isInstanceOf(ApiError.InvalidRequest.class);
         assertThat(errorOf(join("a", matching("(")))).isInstanceOf(ApiError.InvalidRequest.class);
         assertThat(errorOf(join("a", matching("((a{1000}){1000}){1000}")))).isInstanceOf(ApiError.InvalidRequest.class);
-        assertThat(errorOf(join("a", new MemberSettings(new TreeSet<>(), "", "", "", "best", SESSION, REBALANCE))))
+        assertThat(errorOf(join(
+                        "a",
+                        new MemberSettings(new TreeSet<>(), "", "", "", "best", SESSION, REBALANCE, Optional.empty()))))
                 .isInstanceOf(ApiError.InvalidRequest.class);
 
         join("a", of("t"));
@@ -438,8 +440,8 @@ class GroupStateMachineTest {
     @Test
     void memberCannotShortenItsTimeouts() {
         long epoch = assigned(join("a", of("t"))).memberEpoch();
-        MemberSettings shorter =
-                new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", SESSION - 1, REBALANCE - 1);
+        MemberSettings shorter = new MemberSettings(
+                new TreeSet<>(Set.of("t")), "", "", "", "", SESSION - 1, REBALANCE - 1, Optional.empty());
         assigned(handle(new GroupCommand.Heartbeat(G, "a", epoch, Optional.of(shorter), new TreeSet<>())));
         assertThat(machine.table()
                         .group(G)

@@ -320,8 +320,8 @@ final class SimulatedMembers {
             owned.addAll(revoking.keySet());
             Optional<MemberSettings> membership = joined
                     ? Optional.empty()
-                    : Optional.of(
-                            new MemberSettings(Collections.emptySortedSet(), "t.*", "", "", "", SESSION, REBALANCE));
+                    : Optional.of(new MemberSettings(
+                            Collections.emptySortedSet(), "t.*", "", "", "", SESSION, REBALANCE, Optional.empty()));
             send(new GroupCommand.Heartbeat(GROUP, memberId, epoch, membership, owned), reply -> {
                 if (memberId.equals(id) && alive) {
                     whenRunning(() -> onHeartbeatResponse(memberId, number, sent, reply));

@@ -2,6 +2,7 @@ package io.millrace.broker.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.security.Authorizer;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
@@ -33,7 +34,8 @@ class TopicsSnapshotTest {
         topics.put("__groups", new TopicMetadata("__groups", 8, new UUID(0, 1), 1, List.of(List.of(1))));
 
         TopicsSnapshot known = TopicsSnapshot.of(
-                new ClusterMetadata(Optional.of("c"), 1, OptionalInt.of(1), brokers, new TreeSet<>(), topics, 9));
+                new ClusterMetadata(Optional.of("c"), 1, OptionalInt.of(1), brokers, new TreeSet<>(), topics, 9),
+                Authorizer.ALLOW_ALL);
 
         assertThat(known.all())
                 .containsExactly(new TopicsSnapshot.Topic("t", 7, List.of(Set.of("a", "b"), Set.of("a"), Set.of())));

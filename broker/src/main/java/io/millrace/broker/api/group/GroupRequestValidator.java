@@ -1,0 +1,88 @@
+package io.millrace.broker.api.group;
+
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.coordinator.group.state.MemberSettings;
+import io.millrace.broker.error.ApiError;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.MemberSubscription;
+import java.util.Optional;
+import java.util.TreeSet;
+
+/** The checks of the fields of group requests. Each method throws an {@code ApiException} for an invalid value. */
+final class GroupRequestValidator {
+    private static final int NAME_LENGTH_MAX = 249;
+    private static final int PATTERN_LENGTH_MAX = 1_000;
+    private static final int TOPICS_MAX = 1_000;
+    private static final long SESSION_TIMEOUT_MILLIS_DEFAULT = 30_000;
+    private static final long REBALANCE_TIMEOUT_MILLIS_DEFAULT = 300_000;
+    /** The size limit of a request, which must fit easily into an inter-broker frame. */
+    private static final int REQUEST_BYTES_MAX = 1 << 20;
+
+    private GroupRequestValidator() {}
+
+    static MemberSettings membership(MemberSubscription requested, RequestContext context) {
+        check(
+                requested.getTopicsCount() <= TOPICS_MAX,
+                "topics",
+                "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
+        for (String topic : requested.getTopicsList()) {
+            TopicName.validationErrorForCreate(topic).ifPresent(problem -> {
+                throw new ApiError.InvalidTopicName(topic, problem).asException();
+            });
+        }
+        check(
+                requested.getPattern().length() <= PATTERN_LENGTH_MAX,
+                "pattern",
+                "must have at most " + PATTERN_LENGTH_MAX + " characters");
+        checkOptional("instance_id", requested.getInstanceId());
+        checkOptional("rack", requested.getRack());
+        checkOptional("assignor", requested.getAssignor());
+        return new MemberSettings(
+                new TreeSet<>(requested.getTopicsList()),
+                requested.getPattern(),
+                requested.getInstanceId(),
+                requested.getRack(),
+                requested.getAssignor(),
+                millis(
+                        "session_timeout_millis",
+                        requested.getSessionTimeoutMillis(),
+                        SESSION_TIMEOUT_MILLIS_DEFAULT,
+                        1_800_000),
+                millis(
+                        "rebalance_timeout_millis",
+                        requested.getRebalanceTimeoutMillis(),
+                        REBALANCE_TIMEOUT_MILLIS_DEFAULT,
+                        86_400_000),
+                requested.getPattern().isEmpty()
+                        ? Optional.empty()
+                        : Optional.of(GroupConversions.subscriber(context)));
+    }
+
+    private static long millis(String field, int requested, long defaultMillis, long max) {
+        long millis = Integer.toUnsignedLong(requested);
+        check(millis == 0 || (millis >= 1_000 && millis <= max), field, "must be 0 or between 1000 and " + max);
+        return millis == 0 ? defaultMillis : millis;
+    }
+
+    static void checkName(String field, String name) {
+        check(!name.isEmpty(), field, "must not be empty");
+        checkOptional(field, name);
+    }
+
+    static void checkOptional(String field, String name) {
+        check(name.length() <= NAME_LENGTH_MAX, field, "must have at most " + NAME_LENGTH_MAX + " characters");
+        check(name.chars().noneMatch(Character::isISOControl), field, "must not contain control characters");
+    }
+
+    static void checkSize(int bytes) {
+        if (bytes > REQUEST_BYTES_MAX) {
+            throw new ApiError.MessageTooLarge("the request", bytes, REQUEST_BYTES_MAX).asException();
+        }
+    }
+
+    static void check(boolean condition, String field, String rule) {
+        if (!condition) {
+            throw new ApiError.InvalidRequest(field, rule).asException();
+        }
+    }
+}
