@@ -162,7 +162,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         : new BindFailed(
                                 "millrace.client (" + settings.clientListener().address() + ")", failure));
         context.pipeToSelf(
-                ManagementServer.bind(system, settings, backend.authenticator(), backend.access()),
+                ManagementServer.bind(system, settings, backend.authenticator(), backend.access(), resources.tls()),
                 (binding, failure) -> failure == null
                         ? Event.HTTP_PORT_BOUND
                         : new BindFailed("millrace.http (" + settings.http().address() + ")", failure));

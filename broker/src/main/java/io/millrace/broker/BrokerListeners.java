@@ -13,6 +13,7 @@ import io.millrace.broker.listener.grpc.GrpcServer;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.broker.listener.net.ClientListener;
 import io.millrace.broker.listener.net.ClientProtocol;
+import io.millrace.broker.listener.net.ClientTls;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionLimits;
 import io.millrace.broker.listener.stream.NativeProtocol;
@@ -52,7 +53,11 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
         try {
             PeerConnections peers =
                     ReplicationNetwork.open(settings, clusterId, limits.replicationConnectionsMax(), tls);
-            return new BrokerListeners(peers, new ClientListener(limits.clients()), limits, tls);
+            return new BrokerListeners(
+                    peers,
+                    new ClientListener(limits.clients(), tls.map(source -> ClientTls.create(source::newServerEngine))),
+                    limits,
+                    tls);
         } catch (RuntimeException e) {
             tls.ifPresent(BrokerTls::close);
             throw e;

@@ -2,8 +2,10 @@ package io.millrace.broker.listener.http;
 
 import akka.NotUsed;
 import akka.actor.typed.ActorSystem;
+import akka.http.javadsl.ConnectionContext;
 import akka.http.javadsl.Http;
 import akka.http.javadsl.ServerBinding;
+import akka.http.javadsl.ServerBuilder;
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntities;
@@ -31,6 +33,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Session;
 import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.Operation;
@@ -41,6 +44,7 @@ import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -115,17 +119,23 @@ public final class ManagementServer {
 
     /** Opens the port. It stays open until the actor system terminates. */
     public static CompletionStage<ServerBinding> bind(
-            ActorSystem<?> system, BrokerSettings settings, Authenticator authenticator, AccessControl access) {
+            ActorSystem<?> system,
+            BrokerSettings settings,
+            Authenticator authenticator,
+            AccessControl access,
+            Optional<BrokerTls> tls) {
         var routes = AkkaManagement.get(system).getRoutes().handler(system);
         return new ManagementServer(
                         system, routes, new HostFilter(settings), authenticator, access, Limits.of(settings.akka()))
-                .bind(settings.http().address());
+                .bind(settings.http().address(), tls);
     }
 
-    CompletionStage<ServerBinding> bind(HostPort address) {
-        return Http.get(system)
-                .newServerAt(address.host(), address.port())
-                .bindFlow(Flow.fromMaterializer((materializer, attributes) -> newConnection()));
+    CompletionStage<ServerBinding> bind(HostPort address, Optional<BrokerTls> tls) {
+        ServerBuilder server = Http.get(system).newServerAt(address.host(), address.port());
+        if (tls.isPresent()) {
+            server = server.enableHttps(ConnectionContext.httpsServer(tls.get()::newServerEngine));
+        }
+        return server.bindFlow(Flow.fromMaterializer((materializer, attributes) -> newConnection()));
     }
 
     static RequestContext callerOf(HttpRequest request) {

@@ -5,6 +5,7 @@ import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -26,6 +27,7 @@ public final class ClientConnection {
     private final ClientConnectionRegistry registry;
     private final PortLimits limits;
 
+    private volatile @Nullable SSLSession tlsSession;
     private @Nullable Future<?> timer;
     private boolean handshakeCompleted;
 
@@ -33,6 +35,7 @@ public final class ClientConnection {
     private boolean replaceable = true;
 
     private boolean closing;
+    private boolean closeRecorded;
     private int requestsInFlight;
     private long idleSinceNanos;
 
@@ -53,10 +56,9 @@ public final class ClientConnection {
         return id;
     }
 
-    /** Returns the TLS session, or empty if security is off. */
+    /** Returns the TLS session, which is established before a protocol is installed. Empty if security is off. */
     public Optional<SSLSession> tlsSession() {
-        return Optional.ofNullable(channel.pipeline().get(SslHandler.class))
-                .map(handler -> handler.engine().getSession());
+        return Optional.ofNullable(tlsSession);
     }
 
     /** Returns the pool for partly received frames, which all connections of the port share. */
@@ -109,7 +111,7 @@ public final class ClientConnection {
                 return;
             }
             closing = true;
-            registry.recordClose(this, cause, detail);
+            recordClose(cause, detail);
             // The first close lets the protocol notify the client. The second one bypasses a handler that delays it.
             var unused = channel.close();
             ChannelHandlerContext first = channel.pipeline().firstContext();
@@ -117,6 +119,32 @@ public final class ClientConnection {
                 var unusedToo = first.close();
             }
         });
+    }
+
+    /** Ends the output after the data that has been written. The client can still read it, and then closes. */
+    public void shutdownOutput() {
+        SslHandler ssl = channel.pipeline().get(SslHandler.class);
+        if (ssl == null) {
+            shutdownSocketOutput();
+        } else {
+            var unused = ssl.closeOutbound().addListener(notified -> shutdownSocketOutput());
+        }
+    }
+
+    private void shutdownSocketOutput() {
+        var unused = channel instanceof DuplexChannel duplex ? duplex.shutdownOutput() : channel.close();
+    }
+
+    /** Counts and logs the first reason for closing the connection, without closing it. */
+    void recordClose(CloseCause cause, String detail) {
+        if (!closeRecorded) {
+            closeRecorded = true;
+            registry.recordClose(this, cause, detail);
+        }
+    }
+
+    void onTlsEstablished(SSLSession session) {
+        tlsSession = session;
     }
 
     void start() {

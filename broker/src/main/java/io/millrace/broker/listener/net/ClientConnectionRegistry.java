@@ -82,10 +82,17 @@ public final class ClientConnectionRegistry {
 
     /** Serves a new connection with one of the protocols, or closes it if it is over a limit. Call it on its loop. */
     public void accept(Channel channel, InetSocketAddress remoteAddress, List<ClientProtocol> protocols) {
+        accept(channel, remoteAddress, protocols, Optional.empty());
+    }
+
+    /** Like {@link #accept(Channel, InetSocketAddress, List)}, with TLS below the protocols if it is present. */
+    public void accept(
+            Channel channel, InetSocketAddress remoteAddress, List<ClientProtocol> protocols, Optional<ClientTls> tls) {
         ClientConnection connection = new ClientConnection(channel, remoteAddress, this);
         if (admit(connection)) {
             var unused = channel.closeFuture().addListener(closed -> remove(connection));
             connection.start();
+            tls.ifPresent(present -> present.install(channel.pipeline(), connection));
             channel.pipeline().addLast(new ProtocolDetector(protocols, connection, protocol -> {
                 AtomicInteger count = countOf(protocol.name());
                 count.incrementAndGet();

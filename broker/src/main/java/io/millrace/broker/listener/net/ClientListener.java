@@ -13,6 +13,7 @@ import java.io.Closeable;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -27,6 +28,7 @@ public final class ClientListener implements Closeable {
     private static final long CLOSE_TIMEOUT_SECONDS = 1;
 
     private final ClientConnectionRegistry connections;
+    private final Optional<ClientTls> tls;
     private final EventLoopGroup loops = EventLoops.create(
             "client-io", Math.max(1, Runtime.getRuntime().availableProcessors() / CORES_PER_EVENT_LOOP));
 
@@ -35,8 +37,9 @@ public final class ClientListener implements Closeable {
     private @Nullable CompletableFuture<Void> drained;
 
     /** Creates a listener that is not bound yet. */
-    public ClientListener(ClientConnectionRegistry connections) {
+    public ClientListener(ClientConnectionRegistry connections, Optional<ClientTls> tls) {
         this.connections = connections;
+        this.tls = tls;
     }
 
     public ClientConnectionRegistry connections() {
@@ -80,7 +83,7 @@ public final class ClientListener implements Closeable {
                     return;
                 }
                 EventLoops.configure(channel);
-                connections.accept(channel, remoteAddress, served);
+                connections.accept(channel, remoteAddress, served, tls);
             }
         };
     }

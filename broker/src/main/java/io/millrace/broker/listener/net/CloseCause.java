@@ -11,6 +11,12 @@ public enum CloseCause {
     /** A new connection replaced this one at a limit. */
     DISPLACED,
     HANDSHAKE_TIMEOUT,
+    /** Too many TLS handshakes were waiting for a thread. */
+    HANDSHAKE_LIMIT,
+    /** The client sent plaintext to a TLS port, or the reverse. */
+    TLS_MISMATCH,
+    /** The TLS handshake failed, or a TLS record was invalid. */
+    TLS_ERROR,
     IDLE_TIMEOUT,
     /** A frame was not completed in time, or a ping was not acknowledged. */
     RECEIVE_TIMEOUT,

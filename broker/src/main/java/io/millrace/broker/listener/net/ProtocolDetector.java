@@ -11,9 +11,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/** The first handler of a client connection. It reads four bytes and replaces itself with the matching protocol. */
+/** The handler that reads the first four bytes of plaintext, and replaces itself with the matching protocol. */
 final class ProtocolDetector extends ChannelInboundHandlerAdapter {
     private static final int PREFIX_BYTES = 4;
+    private static final int TLS_MAJOR_VERSION = 3;
     private static final Set<String> HTTP1_PREFIXES =
             Set.of("GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC");
     private static final String HTTP1_BODY = "This is Millrace's client port, which serves gRPC over HTTP/2."
@@ -23,6 +24,9 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
             + "Content-Length: " + HTTP1_BODY.length() + "\r\n"
             + "Connection: close\r\n\r\n"
             + HTTP1_BODY;
+
+    /** Any text will do: a TLS client reports a response that is not a TLS record as a plaintext server. */
+    private static final String TLS_RESPONSE = "This port does not use TLS (millrace.security.enabled is off).\n";
 
     private final List<ClientProtocol> protocols;
     private final ClientConnection connection;
@@ -67,11 +71,20 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
             // The socket's send buffer is empty, so the response is written before the connection is closed.
             var unused = context.writeAndFlush(Unpooled.copiedBuffer(HTTP1_RESPONSE, US_ASCII));
             connection.close(CloseCause.UNKNOWN_PROTOCOL, "it sent HTTP/1, which is served on millrace.http.port");
+        } else if (isTlsHandshake() && connection.tlsSession().isEmpty()) {
+            var unused = context.writeAndFlush(Unpooled.copiedBuffer(TLS_RESPONSE, US_ASCII));
+            connection.close(
+                    CloseCause.TLS_MISMATCH,
+                    "it started a TLS handshake, but millrace.security.enabled is off. Disable TLS in the client");
         } else {
             connection.close(
                     CloseCause.UNKNOWN_PROTOCOL,
                     "it starts with 0x" + ByteBufUtil.hexDump(prefix) + ", which is not a supported protocol");
         }
+    }
+
+    private boolean isTlsHandshake() {
+        return prefix.getByte(0) == TlsRecordDecoder.HANDSHAKE_RECORD && prefix.getByte(1) == TLS_MAJOR_VERSION;
     }
 
     /** Handles an I/O error, such as a connection reset by a port scanner or a TCP health check. */

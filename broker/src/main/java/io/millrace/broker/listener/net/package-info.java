@@ -6,6 +6,9 @@
  *  accepts            connection limits            first four bytes     gRPC or native
  * </pre>
  *
+ * <p>With security, {@code ClientTls} puts three handlers in front of the detector: {@code TlsRecordDecoder}, Netty's
+ * {@code SslHandler} and {@code TlsConnection}. The protocols see plaintext, and cannot write file regions.
+ *
  * <p>A protocol gets a {@code ClientConnection}, which closes the connection if the handshake is late or if it is idle.
  * The protocol itself must charge the bytes that it buffers to the connection's {@code ReceiveMemoryPool}, and must
  * give each partly received frame a deadline.

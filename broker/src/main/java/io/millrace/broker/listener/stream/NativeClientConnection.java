@@ -23,7 +23,6 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
-import io.netty.channel.socket.DuplexChannel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Future;
@@ -323,7 +322,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
             finished = true;
             cancelAuthentication();
             updateReading();
-            var unused = channel instanceof DuplexChannel duplex ? duplex.shutdownOutput() : channel.close();
+            connection.shutdownOutput();
         }
     }
 

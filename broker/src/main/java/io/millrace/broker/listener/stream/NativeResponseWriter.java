@@ -7,6 +7,7 @@ import io.millrace.partition.raft.log.FileSlice;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -24,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * buffer at a time, so small responses share a system call and a slow client holds little direct memory. While the
  * socket is full, that buffer and the queue are charged to the port's memory pool. A client that reads nothing for the
  * receive timeout is disconnected.
+ *
+ * <p>Record batches in a segment file are sent with sendfile. With TLS, they are read into the same buffers instead.
  *
  * <p>{@link #send} is thread-safe. Everything else runs on the connection's event loop.
  */
@@ -44,7 +47,7 @@ final class NativeResponseWriter {
 
     /** The responses that are not completely written, in order. */
     private final Queue<ResponseFrame> queue = new ArrayDeque<>();
-    /** The heap bytes in the queue that have not been copied to a chunk. */
+    /** The bytes in the queue that are still to be copied to a chunk. */
     private long uncopiedBytes;
 
     // The write in progress
@@ -84,6 +87,9 @@ final class NativeResponseWriter {
     private void run() {
         scheduled.set(false);
         for (ResponseFrame response = submitted.poll(); response != null; response = submitted.poll()) {
+            if (connection.tlsSession().isPresent()) {
+                response.disableZeroCopy();
+            }
             queue.add(response);
             uncopiedBytes += response.remainingBytes();
         }
@@ -95,6 +101,8 @@ final class NativeResponseWriter {
                 }
                 writeChunk();
             }
+        } catch (IOException e) {
+            connection.close(CloseCause.INTERNAL_ERROR, "a segment file could not be read: " + e.getMessage());
         } catch (RuntimeException | OutOfMemoryError e) {
             channel.pipeline().fireExceptionCaught(e);
         }
@@ -105,20 +113,13 @@ final class NativeResponseWriter {
         }
     }
 
-    private void writeChunk() {
+    private void writeChunk() throws IOException {
         ByteBuf chunk = channel.alloc().ioBuffer((int) Math.min(CHUNK_BYTES_MAX, uncopiedBytes));
-        responsesInChunk = 0;
-        files = null;
-        for (ResponseFrame response : queue) {
-            response.copyTo(chunk);
-            if (response.remainingBytes() > 0) {
-                break;
-            }
-            responsesInChunk++;
-            files = response.files();
-            if (files != null) {
-                break;
-            }
+        try {
+            fill(chunk);
+        } catch (IOException | RuntimeException e) {
+            chunk.release();
+            throw e;
         }
         chunkBytes = chunk.capacity();
         uncopiedBytes -= chunk.readableBytes();
@@ -131,6 +132,22 @@ final class NativeResponseWriter {
             onChunkWritten(write);
         } else {
             awaitSocket(write);
+        }
+    }
+
+    private void fill(ByteBuf chunk) throws IOException {
+        responsesInChunk = 0;
+        files = null;
+        for (ResponseFrame response : queue) {
+            response.copyTo(chunk);
+            if (response.remainingBytes() > 0) {
+                break;
+            }
+            responsesInChunk++;
+            files = response.files();
+            if (files != null) {
+                break;
+            }
         }
     }
 

@@ -26,6 +26,7 @@ final class ResponseFrame {
     private final @Nullable FileSlice files;
     private final Runnable onRelease;
     private int remainingBytes;
+    private boolean copiesFiles;
 
     private ResponseFrame(List<ByteBuffer> message, @Nullable FileSlice files, Runnable onRelease) {
         int messageBytes = 0;
@@ -88,18 +89,27 @@ final class ResponseFrame {
         return ByteBuffer.wrap(head);
     }
 
-    /** Returns the number of heap bytes that have not been copied yet. */
+    /** Makes {@link #copyTo} read the file slice as well, for a connection that cannot use sendfile. */
+    void disableZeroCopy() {
+        if (files != null && !copiesFiles) {
+            copiesFiles = true;
+            remainingBytes += files.sizeBytes();
+        }
+    }
+
+    /** Returns the number of bytes that {@link #copyTo} has not copied yet. */
     int remainingBytes() {
         return remainingBytes;
     }
 
-    /** Returns the open file slice that follows the heap bytes, or null. */
-    @Nullable FileSlice files() {
-        return files;
+    /** Returns the open file slice that must be sent after the copied bytes, or null. */
+    @Nullable
+    FileSlice files() {
+        return copiesFiles ? null : files;
     }
 
-    /** Copies as many of the remaining heap bytes as the buffer has space for. */
-    void copyTo(ByteBuf target) {
+    /** Copies as many of the remaining bytes as the buffer has space for. */
+    void copyTo(ByteBuf target) throws IOException {
         for (ByteBuffer part = parts.peek(); part != null && target.isWritable(); part = parts.peek()) {
             int bytes = Math.min(part.remaining(), target.writableBytes());
             target.writeBytes(part.array(), part.arrayOffset() + part.position(), bytes);
@@ -108,6 +118,11 @@ final class ResponseFrame {
             if (!part.hasRemaining()) {
                 parts.remove();
             }
+        }
+        if (copiesFiles && files != null && target.isWritable()) {
+            int bytes = files.readInto(target.nioBuffer(target.writerIndex(), target.writableBytes()));
+            target.writerIndex(target.writerIndex() + bytes);
+            remainingBytes -= bytes;
         }
     }
 

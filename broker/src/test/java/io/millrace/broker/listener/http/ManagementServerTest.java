@@ -56,7 +56,7 @@ class ManagementServerTest {
                         Authenticator.DISABLED,
                         new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
                         new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19))
-                .bind(new HostPort("127.0.0.1", 0))
+                .bind(new HostPort("127.0.0.1", 0), Optional.empty())
                 .toCompletableFuture()
                 .join()
                 .localAddress()

@@ -3,6 +3,7 @@ package io.millrace.partition.raft.log;
 import io.millrace.partition.raft.log.segment.Segment;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.WritableByteChannel;
 import java.util.List;
@@ -103,10 +104,7 @@ public final class FileSlice implements Closeable {
 
     /** Sends as many of the remaining bytes as the socket accepts, and returns whether all bytes have been sent. */
     public boolean sendTo(WritableByteChannel socket) throws IOException {
-        ReadHandleCache.Handle handle = openHandle.get();
-        if (handle == null) {
-            throw new ClosedChannelException();
-        }
+        ReadHandleCache.Handle handle = requireOpen();
         while (rangeIndex < ranges.size()) {
             Range range = ranges.get(rangeIndex);
             long position = range.position() + sentBytesOfRange;
@@ -117,14 +115,48 @@ public final class FileSlice implements Closeable {
                 }
                 return false;
             }
-            sentBytes += sent;
-            sentBytesOfRange += sent;
-            if (sentBytesOfRange == range.bytes()) {
-                rangeIndex++;
-                sentBytesOfRange = 0;
-            }
+            advance(sent);
         }
         return true;
+    }
+
+    /**
+     * Reads as many of the remaining bytes as fit into the buffer, and counts them as sent. This replaces {@link
+     * #sendTo} if the bytes must be encrypted.
+     *
+     * @return the number of bytes read
+     */
+    public int readInto(ByteBuffer target) throws IOException {
+        ReadHandleCache.Handle handle = requireOpen();
+        int sentBefore = sentBytes;
+        while (rangeIndex < ranges.size() && target.hasRemaining()) {
+            Range range = ranges.get(rangeIndex);
+            int wanted = Math.min(target.remaining(), range.bytes() - sentBytesOfRange);
+            int read = handle.file().read(target.slice(target.position(), wanted), range.position() + sentBytesOfRange);
+            if (read <= 0) {
+                throw new IOException("segment file was truncated while it was being sent");
+            }
+            target.position(target.position() + read);
+            advance(read);
+        }
+        return sentBytes - sentBefore;
+    }
+
+    private ReadHandleCache.Handle requireOpen() throws ClosedChannelException {
+        ReadHandleCache.Handle handle = openHandle.get();
+        if (handle == null) {
+            throw new ClosedChannelException();
+        }
+        return handle;
+    }
+
+    private void advance(int bytes) {
+        sentBytes += bytes;
+        sentBytesOfRange += bytes;
+        if (sentBytesOfRange == ranges.get(rangeIndex).bytes()) {
+            rangeIndex++;
+            sentBytesOfRange = 0;
+        }
     }
 
     /** Releases the file. Thread-safe and idempotent. */

@@ -1,0 +1,48 @@
+package io.millrace.broker.listener.net;
+
+import io.netty.channel.ChannelPipeline;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLEngine;
+
+/**
+ * TLS on the client port. Thread-safe.
+ *
+ * @param engines creates the server engine of each connection
+ * @param handshakes runs the expensive steps of handshakes; a connection whose step it rejects is closed
+ */
+public record ClientTls(Supplier<SSLEngine> engines, Executor handshakes) {
+    /** A flood of handshakes leaves most cores to the established connections. */
+    private static final int CORES_PER_THREAD = 4;
+    /** A few seconds of work for one thread. */
+    private static final int WAITING_HANDSHAKES_MAX = 1_024;
+
+    private static final long THREAD_IDLE_SECONDS = 10;
+    private static final String HTTP2 = "h2";
+
+    /** Creates an instance with its own handshake threads, which end when they are idle. */
+    public static ClientTls create(Supplier<SSLEngine> engines) {
+        int threads = Math.max(1, Runtime.getRuntime().availableProcessors() / CORES_PER_THREAD);
+        ThreadPoolExecutor pool = new ThreadPoolExecutor(
+                threads,
+                threads,
+                THREAD_IDLE_SECONDS,
+                TimeUnit.SECONDS,
+                new ArrayBlockingQueue<>(WAITING_HANDSHAKES_MAX),
+                new DefaultThreadFactory("tls-handshake", true));
+        pool.allowCoreThreadTimeOut(true);
+        return new ClientTls(engines, pool);
+    }
+
+    /** Appends the TLS handlers to the pipeline of a new connection. */
+    void install(ChannelPipeline pipeline, ClientConnection connection) {
+        SSLEngine engine = engines.get();
+        // gRPC clients require ALPN. The protocol is still detected from the first bytes, so others need none.
+        engine.setHandshakeApplicationProtocolSelector((unused, offered) -> offered.contains(HTTP2) ? HTTP2 : "");
+        new TlsConnection(pipeline.channel(), connection, engine, handshakes).addTo(pipeline);
+    }
+}

@@ -1,0 +1,118 @@
+package io.millrace.broker.listener.net;
+
+import io.millrace.partition.net.ClientText;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPipeline;
+import io.netty.handler.codec.DecoderException;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLException;
+
+/**
+ * The TLS state of one client connection. As the handler behind Netty's {@code SslHandler}, it keeps TLS failures from
+ * the protocols. It also decides where the engine's tasks run. Confined to the connection's event loop.
+ */
+final class TlsConnection extends ChannelInboundHandlerAdapter {
+    /** The most that the JDK puts into one TLS 1.3 record. Netty's 16 KiB would leave a rest that must be copied. */
+    static final int RECORD_DATA_BYTES = (1 << 14) - 17;
+    /** A client may update its keys this often, and once more per minute. Libraries do it after many gigabytes. */
+    static final int KEY_UPDATES_MAX = 16;
+
+    private final Channel channel;
+    private final ClientConnection connection;
+    private final Executor handshakes;
+    private final TlsRecordDecoder records;
+    private final SslHandler ssl;
+
+    private boolean established;
+    private long establishedNanos;
+    private long keyUpdates;
+
+    TlsConnection(Channel channel, ClientConnection connection, SSLEngine engine, Executor handshakes) {
+        this.channel = channel;
+        this.connection = connection;
+        this.handshakes = handshakes;
+        this.records = new TlsRecordDecoder(connection);
+        this.ssl = new SslHandler(engine, this::runEngineTask);
+        ssl.setHandshakeTimeoutMillis(0); // ClientConnection has one deadline for TLS and the protocol's handshake
+        ssl.setWrapDataSize(RECORD_DATA_BYTES);
+    }
+
+    void addTo(ChannelPipeline pipeline) {
+        pipeline.addLast(records, ssl, this);
+    }
+
+    /** The engine has a task for each handshake message. Once the session is established, only key updates are valid. */
+    private void runEngineTask(Runnable task) {
+        if (!established) {
+            submit(task);
+        } else if (!ssl.engine().getSession().getProtocol().equals("TLSv1.3")) {
+            connection.close(CloseCause.TLS_ERROR, "it started a TLS renegotiation, which is not supported");
+        } else if (++keyUpdates > KEY_UPDATES_MAX + TimeUnit.NANOSECONDS.toMinutes(nowNanos() - establishedNanos)) {
+            connection.close(CloseCause.TLS_ERROR, "it updates its TLS keys too often");
+        } else {
+            task.run(); // It is cheap, and input would pile up while it waited for a thread.
+        }
+    }
+
+    private void submit(Runnable task) {
+        try {
+            handshakes.execute(() -> {
+                if (channel.isOpen()) {
+                    task.run();
+                }
+            });
+        } catch (RejectedExecutionException e) {
+            connection.close(CloseCause.HANDSHAKE_LIMIT, "too many TLS handshakes are in progress");
+        }
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext context, Object event) {
+        if (event instanceof SslHandshakeCompletionEvent handshake) {
+            if (handshake.isSuccess()) {
+                established = true;
+                establishedNanos = nowNanos();
+                records.onHandshakeCompleted();
+                connection.onTlsEstablished(ssl.engine().getSession());
+            } else if (handshake.cause() instanceof SSLException failure && channel.isOpen()) {
+                // SslHandler sends the alert, and then closes the connection.
+                connection.recordClose(CloseCause.TLS_ERROR, "its TLS handshake failed: " + describe(failure));
+            }
+        } else {
+            context.fireUserEventTriggered(event);
+        }
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable thrown) {
+        Throwable cause = thrown instanceof DecoderException && thrown.getCause() != null ? thrown.getCause() : thrown;
+        if (cause instanceof SSLException failure) {
+            connection.recordClose(CloseCause.TLS_ERROR, "TLS failed: " + describe(failure));
+            var unused = context.close();
+        } else {
+            context.fireExceptionCaught(thrown);
+        }
+    }
+
+    /** Includes the root cause, which says why a certificate is invalid. Both messages can quote the client. */
+    private static String describe(SSLException failure) {
+        Throwable root = failure;
+        while (root.getCause() != null) {
+            root = root.getCause();
+        }
+        String message = String.valueOf(failure.getMessage());
+        String reason = String.valueOf(root.getMessage());
+        return ClientText.escape(message) + (message.contains(reason) ? "" : " (" + ClientText.escape(reason) + ")");
+    }
+
+    private long nowNanos() {
+        return channel.eventLoop().ticker().nanoTime();
+    }
+}

@@ -1,0 +1,135 @@
+package io.millrace.broker.listener.net;
+
+import io.millrace.partition.net.ReceiveMemoryPool;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+
+/**
+ * The handler in front of Netty's {@code SslHandler}. It passes on only complete TLS records, and rejects plaintext.
+ *
+ * <p>{@code SslHandler} would keep a whole read buffer for a partial record, without any accounting. This handler keeps
+ * only the bytes received, and charges them to the port's memory pool. It passes the records in heap buffers, because
+ * JDK 17 decrypts direct buffers much more slowly.
+ *
+ * <p>Confined to the connection's event loop.
+ */
+final class TlsRecordDecoder extends ChannelInboundHandlerAdapter {
+    static final int HANDSHAKE_RECORD = 22;
+
+    private static final int HEADER_BYTES = 5;
+    private static final int LENGTH_OFFSET = 3;
+    /** RFC 5246, section 6.2.3. */
+    private static final int BODY_BYTES_MAX = (1 << 14) + 2048;
+    /** A fatal {@code unexpected_message} alert. Its first byte shows a plaintext client that the port uses TLS. */
+    private static final byte[] ALERT = {21, 3, 3, 0, 2, 2, 10};
+
+    private static final byte[] EMPTY = new byte[0];
+
+    private final ClientConnection connection;
+    private final ReceiveMemoryPool.Account account;
+
+    private byte[] partial = EMPTY;
+    private boolean started;
+    private boolean handshakeCompleted;
+    /** The charge for the records before the end of the handshake, which pile up while a handshake task waits. */
+    private long handshakeBytes;
+
+    TlsRecordDecoder(ClientConnection connection) {
+        this.connection = connection;
+        this.account =
+                connection.receiveMemory().open(connection.remoteAddress().getAddress(), this::onEvicted);
+    }
+
+    void onHandshakeCompleted() {
+        handshakeCompleted = true;
+        account.release(handshakeBytes);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object message) {
+        ByteBuf in = (ByteBuf) message;
+        try {
+            if (context.channel().isOpen() && in.isReadable() && (started || checkFirstByte(context, in))) {
+                decode(context, in);
+            }
+        } finally {
+            in.release();
+        }
+    }
+
+    private boolean checkFirstByte(ChannelHandlerContext context, ByteBuf in) {
+        started = in.getByte(in.readerIndex()) == HANDSHAKE_RECORD;
+        if (!started) {
+            // The socket's send buffer is empty, so the alert is written before the connection is closed.
+            var unused = context.writeAndFlush(Unpooled.wrappedBuffer(ALERT));
+            connection.close(
+                    CloseCause.TLS_MISMATCH,
+                    "it sent plaintext, but the port requires TLS (millrace.security.enabled). Enable TLS in the client");
+        }
+        return started;
+    }
+
+    private void decode(ChannelHandlerContext context, ByteBuf in) {
+        ByteBuf records = context.alloc().heapBuffer(partial.length + in.readableBytes());
+        records.writeBytes(partial).writeBytes(in);
+        int end = endOfCompleteRecords(records);
+        if (end >= 0 && keepPartial(records, end) && end > 0) {
+            context.fireChannelRead(records.writerIndex(end));
+        } else {
+            records.release();
+        }
+    }
+
+    /** Returns -1 and closes the connection if a record is too large. */
+    private int endOfCompleteRecords(ByteBuf records) {
+        int end = 0;
+        while (records.writerIndex() - end >= HEADER_BYTES) {
+            int bodyBytes = records.getUnsignedShort(end + LENGTH_OFFSET);
+            if (bodyBytes > BODY_BYTES_MAX) {
+                connection.close(
+                        CloseCause.TLS_ERROR,
+                        "it sent a TLS record of " + bodyBytes + " bytes; the limit is " + BODY_BYTES_MAX);
+                return -1;
+            }
+            if (records.writerIndex() - end < HEADER_BYTES + bodyBytes) {
+                break;
+            }
+            end += HEADER_BYTES + bodyBytes;
+        }
+        return end;
+    }
+
+    /** Keeps the bytes after {@code end}. Returns false if the connection was evicted. */
+    private boolean keepPartial(ByteBuf records, int end) {
+        int keptBefore = partial.length;
+        int kept = records.writerIndex() - end;
+        partial = kept == 0 ? EMPTY : new byte[kept];
+        records.getBytes(end, partial);
+        if (!handshakeCompleted) {
+            handshakeBytes += end;
+            return account.charge(records.writerIndex() - keptBefore);
+        }
+        if (end == 0) {
+            return account.charge(kept - keptBefore);
+        }
+        if (keptBefore > 0) {
+            account.release(keptBefore);
+        }
+        return kept == 0 || account.charge(kept);
+    }
+
+    /** Called on any thread. */
+    private void onEvicted() {
+        connection.close(
+                CloseCause.MEMORY_LIMIT,
+                "it has an incomplete TLS record or handshake, and millrace.client.receive-memory is used up");
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext context) {
+        partial = EMPTY;
+        account.close();
+    }
+}
