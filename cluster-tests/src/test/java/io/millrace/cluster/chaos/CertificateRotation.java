@@ -41,6 +41,7 @@ final class CertificateRotation {
                 .createSocket(InetAddress.getLoopbackAddress(), port)) {
             socket.setSoTimeout(10_000);
             X509Certificate presented = (X509Certificate) socket.getSession().getPeerCertificates()[0];
+            socket.setSoTimeout(0); // With a timeout, close() may wait that long for the broker's close_notify.
             return presented.getSerialNumber().equals(key.certificate().getSerialNumber());
         } catch (IOException e) {
             return false;
