@@ -10,8 +10,10 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.stream.EmbeddedNativeServer.Client;
+import io.millrace.broker.security.authentication.ManualAuthenticator;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchStreamRequest;
@@ -235,6 +237,52 @@ class NativeClientConnectionTest {
         assertThat(response(producer).getCorrelationId()).isEqualTo(1);
         assertThat(producer.isOpen()).isFalse();
         assertThat(drained).isDone();
+    }
+
+    @Test
+    void pipelinedRequestsWaitForAuthentication() throws IOException {
+        ManualAuthenticator authenticator = new ManualAuthenticator();
+        server.authenticator = authenticator;
+        Client rejected = connect();
+        rejected.send(
+                MAGIC, frame(handshake("ProduceStream").setAuthorization("bad").build()), produce(1, 0));
+        server.dispatch();
+        authenticator.reject(new ApiError.NotAuthenticated("wrong"));
+        Client accepted = connect();
+        accepted.send(
+                MAGIC, frame(handshake("ProduceStream").setAuthorization("good").build()), produce(2, 0));
+        authenticator.accept();
+        server.respond(accepted);
+
+        assertThat(authenticator.attempts).containsExactly("bad", "good");
+        assertThat(handshakeResponse(rejected).getError().getReason()).isEqualTo(ErrorReason.NOT_AUTHENTICATED);
+        assertThat(rejected.isOpen()).isFalse();
+        assertThat(handshakeResponse(accepted).hasError()).isFalse();
+        assertThat(server.handled).containsExactly(2L);
+    }
+
+    @Test
+    void expiredSessionEndsTheConnectionAfterTheResponsesInFlight() throws IOException {
+        ManualAuthenticator authenticator = new ManualAuthenticator();
+        server.authenticator = authenticator;
+        Client busy = connect();
+        Client idle = connect();
+        for (Client client : List.of(busy, idle)) {
+            client.send(MAGIC, frame(handshake("ProduceStream").build()));
+            authenticator.accept();
+            assertThat(handshakeResponse(client).hasError()).isFalse();
+        }
+        busy.send(produce(1, 0));
+        server.dispatch();
+
+        authenticator.expired = true;
+        busy.send(produce(2, 0));
+        assertThat(response(busy).getError().getReason()).isEqualTo(ErrorReason.SESSION_EXPIRED);
+        server.respond(busy);
+        assertThat(response(busy).getCorrelationId()).isEqualTo(1);
+        assertThat(busy.isOpen()).isFalse();
+        idle.elapse(RECEIVE_TIMEOUT.dividedBy(8));
+        assertThat(idle.isOpen()).isFalse();
     }
 
     private void assertClosedAfter(Client client, Duration timeout, CloseCause cause) {

@@ -1,0 +1,156 @@
+package io.millrace.broker.listener.grpc.transport;
+
+import static io.millrace.broker.listener.grpc.transport.CallingThreadStreams.MATERIALIZER;
+import static io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.ECHO;
+import static io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.HEALTH;
+import static io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.RECEIVE_TIMEOUT;
+import static io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.STREAM;
+import static io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.UNARY;
+import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.gzipMessage;
+import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.headersFor;
+import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.message;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.http.javadsl.model.HttpResponse;
+import akka.stream.javadsl.Source;
+import akka.util.ByteString;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.Invocation;
+import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.security.authentication.ManualAuthenticator;
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Headers;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+@Execution(ExecutionMode.SAME_THREAD)
+class GrpcAuthenticationTest {
+    private static final byte[] SMALL = message(new byte[] {1, 2, 3});
+    private static final ApiError WRONG = new ApiError.NotAuthenticated("wrong");
+
+    private final ManualAuthenticator authenticator = new ManualAuthenticator();
+    private final EmbeddedGrpcPort port = new EmbeddedGrpcPort(MATERIALIZER, authenticator);
+    private final RawHttp2Client client = new RawHttp2Client(port.accept());
+
+    @Test
+    void rejectedCallIsNeitherDecompressedNorHandled() {
+        int unary = client.call(as("bad", UNARY).set("grpc-encoding", "gzip"), gzipMessage(new byte[1]));
+        int stream = client.call(as("bad", STREAM), SMALL);
+        authenticator.reject(WRONG);
+
+        assertThat(errorOf(unary)).isEqualTo("NotAuthenticated");
+        assertThat(errorOf(stream)).isEqualTo("NotAuthenticated");
+        assertThat(port.inflations).isEmpty();
+        assertThat(port.invocations).isEmpty();
+    }
+
+    @Test
+    void acceptedCredentialsAreRememberedButDoNotCoverOtherCalls() {
+        int first = client.call(as("good", ECHO), SMALL);
+        authenticator.accept();
+        int without = client.call(ECHO, SMALL);
+        int second = client.call(as("good", ECHO), SMALL);
+
+        assertThat(client.response(first).data.toByteArray()).isEqualTo(SMALL);
+        assertThat(client.response(second).data.toByteArray()).isEqualTo(SMALL);
+        assertThat(client.response(without).headers).isEmpty();
+        assertThat(authenticator.attempts).containsExactly("good", "");
+        authenticator.expired = true;
+        assertThat(client.response(client.call(as("good", ECHO), SMALL)).headers)
+                .isEmpty();
+    }
+
+    @Test
+    void connectionGuessesOneAtATimeEvenIfItCancels() {
+        client.cancel(client.open(as("first", ECHO)));
+        client.cancel(client.open(as("second", ECHO)));
+        client.open(as("third", ECHO));
+        assertThat(authenticator.attempts).containsExactly("first");
+
+        authenticator.reject(WRONG);
+        assertThat(authenticator.attempts).containsExactly("first", "third");
+    }
+
+    @Test
+    void onlyAnAuthenticatedCallLiftsTheHandshakeDeadline() {
+        RawHttp2Client trusted = new RawHttp2Client(port.accept());
+        trusted.call(as("good", ECHO), SMALL);
+        authenticator.accept();
+        client.call(as("bad", ECHO), SMALL);
+        authenticator.reject(WRONG);
+        client.call("/test.Service/Unknown", SMALL);
+        assertThat(client.response(client.call(HEALTH, SMALL)).header("grpc-status"))
+                .isEqualTo("0");
+
+        client.advance(RECEIVE_TIMEOUT);
+        trusted.advance(RECEIVE_TIMEOUT);
+        assertThat(client.channel.isOpen()).isFalse();
+        assertThat(trusted.channel.isOpen()).isTrue();
+        assertThat(port.connections.closeCount(CloseCause.HANDSHAKE_TIMEOUT)).isEqualTo(1);
+    }
+
+    @Test
+    void expiredRequestStreamEndsAfterTheResponsesInFlight() {
+        int call = client.open(as("good", STREAM));
+        authenticator.accept();
+        CompletableFuture<Void> processed = new CompletableFuture<>();
+        Invocation invocation = port.invocations.get(0);
+        respond(
+                invocation,
+                invocation.request().getDataBytes().mapAsync(4, bytes -> processed.thenApply(done -> bytes)));
+        client.data(call, SMALL);
+
+        authenticator.expired = true;
+        client.data(call, SMALL);
+        assertThat(errorOf(call)).isEmpty();
+        processed.complete(null);
+        assertThat(client.response(call).data.toByteArray()).isEqualTo(SMALL);
+        assertThat(errorOf(call)).isEqualTo("SessionExpired");
+    }
+
+    @Test
+    void silentResponseStreamEndsWhenItsSessionExpires() {
+        int call = client.call(as("good", UNARY), SMALL);
+        authenticator.accept();
+        respond(port.invocations.get(0), Source.never());
+        assertThat(errorOf(call)).isEmpty();
+
+        authenticator.expired = true;
+        client.advance(Duration.ofSeconds(1));
+        assertThat(errorOf(call)).isEqualTo("SessionExpired");
+    }
+
+    @Test
+    void expiredCertificateEndsTheConnection() {
+        int call = client.call(ECHO, SMALL);
+        authenticator.reject(new ApiError.SessionExpired("the client certificate has expired"));
+
+        assertThat(errorOf(call)).isEqualTo("SessionExpired");
+        assertThat(client.goAway()).isEqualTo(Http2Error.NO_ERROR);
+    }
+
+    private static void respond(Invocation invocation, Source<ByteString, ?> messages) {
+        var chunks = messages.map(bytes -> (akka.http.scaladsl.model.HttpEntity.ChunkStreamPart)
+                        akka.http.javadsl.model.HttpEntity.ChunkStreamPart.create(bytes))
+                .concat(Source.single((akka.http.scaladsl.model.HttpEntity.ChunkStreamPart)
+                        akka.http.javadsl.model.HttpEntity.ChunkStreamPart.LAST));
+        invocation
+                .response()
+                .complete(HttpResponse.create()
+                        .withEntity(new akka.http.scaladsl.model.HttpEntity.Chunked(
+                                (akka.http.scaladsl.model.ContentType) GrpcHeaders.AKKA_CONTENT_TYPE,
+                                chunks.<Object>mapMaterializedValue(value -> value)
+                                        .asScala())));
+    }
+
+    private static Http2Headers as(String authorization, String path) {
+        return headersFor(path).set("authorization", authorization);
+    }
+
+    private String errorOf(int call) {
+        return client.response(call).header("grpc-message");
+    }
+}
