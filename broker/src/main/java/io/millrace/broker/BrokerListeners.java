@@ -73,6 +73,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
         registerMeters(meters, protocols);
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
+            apis.quotas().stop();
             var unused = clients.drain();
             return CompletableFuture.completedFuture(Done.getInstance());
         });

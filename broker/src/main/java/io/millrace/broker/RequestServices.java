@@ -1,5 +1,9 @@
 package io.millrace.broker;
 
+import io.millrace.broker.observability.metrics.RequestMeters;
+import io.millrace.broker.security.quota.QuotaMetrics;
+import io.millrace.broker.security.quota.QuotaScheduler;
+import io.millrace.broker.security.quota.Quotas;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
@@ -81,6 +85,7 @@ final class RequestServices {
         Apis.Backend backend = new Apis.Backend(
                 newAuthenticator(),
                 new AccessControl(resources.authorizer(topics::metadata), resources.audit()),
+                createQuotas(),
                 shared.metadata()::current,
                 resources.metrics()::scrape,
                 resources.dataDirectory()::clusterId,
@@ -125,6 +130,17 @@ final class RequestServices {
                         tls.get()::principalOf,
                         System::currentTimeMillis,
                         failures));
+    }
+
+    private Quotas createQuotas() {
+        RequestMeters meters = resources.metrics().requests();
+        LiveSettings liveSettings = shared.liveSettings();
+        return new Quotas(
+                () -> shared.metadata().current().security().quotas(),
+                resources.authorizer()::isSuperUser,
+                () -> Math.max(liveSettings.get().clientListener().pendingBytesMax() / 2, 2L * settings.requestBytesMax()),
+                QuotaScheduler.system(context.getSystem().executionContext()),
+                new QuotaMetrics(meters::recordProduceThrottle, meters::recordFetchThrottle, meters::recordConnectionOverQuota));
     }
 
     private PartitionGateway startGateway() {

@@ -1,5 +1,6 @@
 package io.millrace.broker.api;
 
+import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterApi;
 import io.millrace.broker.api.consume.ConsumeApi;
@@ -55,6 +56,7 @@ public record Apis(
         SecurityApi security,
         Authenticator authenticator,
         AccessControl access,
+        Quotas quotas,
         ExceptionMapper errors,
         ResponseMemoryPool responseMemory,
         Supplier<Optional<String>> clusterId) {
@@ -69,6 +71,7 @@ public record Apis(
     public record Backend(
             Authenticator authenticator,
             AccessControl access,
+            Quotas quotas,
             Supplier<ClusterMetadata> metadata,
             Supplier<String> metrics,
             Supplier<Optional<String>> clusterId,
@@ -100,6 +103,7 @@ public record Apis(
         LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId());
         ProduceApi produce = new ProduceApi(
                 access,
+                backend.quotas().produce(),
                 new ProduceValidator(
                         backend.topics(),
                         () -> live.get().messageBytesMax(),
@@ -116,6 +120,7 @@ public record Apis(
                 errors);
         FetchApi fetch = new FetchApi(
                 access,
+                backend.quotas().fetch(),
                 backend.topics(),
                 backend.gateway(),
                 leaders,
@@ -177,6 +182,7 @@ public record Apis(
                 security,
                 backend.authenticator(),
                 access,
+                backend.quotas(),
                 errors,
                 backend.responseMemory(),
                 backend.clusterId());

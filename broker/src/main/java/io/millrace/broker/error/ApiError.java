@@ -223,7 +223,7 @@ public sealed interface ApiError {
      *
      * @param quota the name of the limit, as in {@code QuotaListing}
      */
-    record QuotaExceeded(String quota, long limit) implements ApiError {}
+    record QuotaExceeded(String quota, long limit, long retryMillis) implements ApiError {}
 
     record UnknownUser(String user) implements ApiError {}
 

@@ -189,7 +189,7 @@ final class ConsumeSession implements StreamMembership.Listener {
         }
         partitions.remove(next.id());
         partitions.put(next.id(), next);
-        return response.setBatch(next.take(recordsMax)).build();
+        return response.setBatch(next.take(recordsMax)).setThrottleMillis(next.takeThrottleMillis()).build();
     }
 
     private void releaseAfterSend(Runnable release) {

@@ -55,6 +55,8 @@ final class OwnedPartition {
 
     private @Nullable OutboundResponse<FetchResponse> buffer;
     private int bufferIndex;
+    /** The time that fetches have waited for the quota since the last delivery. */
+    private long throttleMillis;
 
     /** The offset of the next record to deliver. */
     private long position = UNKNOWN;
@@ -146,6 +148,7 @@ final class OwnedPartition {
 
     private void onFetched(OutboundResponse<FetchResponse> fetched) {
         requestInFlight = false;
+        throttleMillis += fetched.message().getThrottleMillis();
         boolean isSameTopic = fetched.message().getTopicId() == id.topicId();
         if (phase == Phase.READING && isSameTopic && fetched.message().getRecordsCount() > 0) {
             buffer = fetched;
@@ -188,6 +191,13 @@ final class OwnedPartition {
 
     boolean hasRecords() {
         return buffer != null;
+    }
+
+    /** Returns the time that fetches have waited for the quota since the previous call. */
+    int takeThrottleMillis() {
+        int millis = (int) Math.min(Integer.MAX_VALUE, throttleMillis);
+        throttleMillis = 0;
+        return millis;
     }
 
     /** Removes buffered records, which then count as delivered. */

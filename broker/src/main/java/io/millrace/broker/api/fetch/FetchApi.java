@@ -1,5 +1,6 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.broker.security.quota.RateQuota;
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
 import akka.stream.javadsl.Source;
@@ -64,6 +65,7 @@ public final class FetchApi {
     private static final int HEAP_BYTES_PER_SUBSCRIPTION = 32 << 10;
 
     private final AccessControl access;
+    private final RateQuota quota;
     private final TopicLookup topics;
     private final PartitionGateway gateway;
     private final LeaderHints leaders;
@@ -85,6 +87,7 @@ public final class FetchApi {
      */
     public FetchApi(
             AccessControl access,
+            RateQuota quota,
             TopicLookup topics,
             PartitionGateway gateway,
             LeaderHints leaders,
@@ -94,6 +97,7 @@ public final class FetchApi {
             ResponseMemoryPool responseMemory,
             Executor executor) {
         this.access = access;
+        this.quota = quota;
         this.topics = topics;
         this.gateway = gateway;
         this.leaders = leaders;
@@ -115,13 +119,14 @@ public final class FetchApi {
                 caller,
                 gateway,
                 highWatermarks,
+                quota,
                 responseMemory.open(caller.connection().key()),
                 zeroCopy);
     }
 
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
-        return new ReadContext(caller, gateway, highWatermarks, account, false);
+        return new ReadContext(caller, gateway, highWatermarks, quota, account, false);
     }
 
     /** Fetches once. The response is charged to the context's account until that is closed. */
@@ -196,24 +201,42 @@ public final class FetchApi {
             long timeoutMillis,
             ReadContext context,
             ResponseMemoryPool.Reservation reservation) {
-        FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
-        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
         long now = gateway.nowMillis();
         long deadline = now + timeoutMillis;
         // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
+        FetchResponseReader reader = new FetchResponseReader(
+                allowed -> read(
+                        request, denied, allowed, allowed.waitMillis() > 0 ? waitUntil : 0, deadline, context, reservation),
+                reservation);
+        long heapBytes = ThrottledRead.HEAP_BYTES
+                + request.getSerializedSize()
+                + (long) request.getPartitionsCount() * PARTITION_OVERHEAD_BYTES;
+        return new ThrottledRead<>(context, reader, limits, heapBytes, now + timeoutMillis / 2).start();
+    }
+
+    private CompletionStage<OutboundResponse<FetchResponse>> read(
+            FetchRequest request,
+            Map<String, ApiError> denied,
+            ReadLimits limits,
+            long waitUntil,
+            long deadline,
+            ReadContext context,
+            ResponseMemoryPool.Reservation reservation) {
+        FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
+        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
         if (request.getPartitionsCount() > 0) {
             return fetchMany(request, denied, limits, waitUntil, deadline, mode, context, reservation)
                     .thenApply(response -> new OutboundResponse<>(response, reservation::release));
         }
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
         int slicedBytesMax = context.zeroCopy() && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
-        CompletionStage<PartitionReply.Fetched> fetched = context.fetch(
+        CompletionStage<PartitionReply.Fetched> fetched = limits.allowsRecords() ? context.fetch(
                 target,
                 new PartitionRequest.Fetch(
                         request.getOffset(), limits.maxBytes(), limits.minBytes(), waitUntil, mode, slicedBytesMax),
                 deadline,
-                reservation);
+                reservation) : context.fetchOffsetsOnly(target, mode, deadline);
         Function<PartitionReply.Fetched, OutboundResponse<FetchResponse>> response = found -> {
             access.require(context.caller(), Operation.READ, Resource.topic(target.topic())); // again, after the wait
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());
@@ -252,6 +275,11 @@ public final class FetchApi {
                 limits.minBytes(),
                 limits.waitMillis() > 0,
                 (target, offset, maxBytes, minBytes, waits) -> {
+                    if (!limits.allowsRecords()) {
+                        return new MultiPartitionFetch.PendingFetch(
+                                context.fetchOffsetsOnly(target, mode, deadline).thenApply(offsets -> offsets),
+                                () -> {});
+                    }
                     PartitionRequest.Fetch fetch =
                             new PartitionRequest.Fetch(offset, maxBytes, minBytes, waits ? waitUntil : 0, mode);
                     try {

@@ -111,6 +111,10 @@ final class FetchResult {
                 .build();
     }
 
+    static boolean hasRecords(FetchedPartition partition) {
+        return partition.getRecordsCount() > 0 || !partition.getRecordBatches().isEmpty();
+    }
+
     static FetchedPartition failed(String topic, int partition, long offset, ApiError error) {
         return FetchedPartition.newBuilder()
                 .setTopic(ClientText.escape(topic))

@@ -40,6 +40,9 @@ import java.util.function.Function;
 final class PartitionSubscription {
     /** How long a fetch waits for records before it is silently repeated. */
     private static final Duration WAIT = Duration.ofSeconds(5);
+    /** How long a read keeps its place in the quota's queue before it is silently repeated. */
+    private static final Duration THROTTLE_WAIT = Duration.ofSeconds(30);
+
     /** The delay before the retry after a reported error. */
     private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
@@ -67,6 +70,9 @@ final class PartitionSubscription {
 
     /** The id of the topic when the subscription started. A recreated topic with the same name is a different topic. */
     private volatile long topicId = -1;
+
+    /** The time that reads have waited for the quota since the last response. Accessed by one step at a time. */
+    private int unreportedThrottleMillis;
 
     /**
      * Creates a subscription.
@@ -185,13 +191,66 @@ final class PartitionSubscription {
 
     private CompletionStage<Pair<Position, SubscribeResponse>> read(
             PartitionTarget target, long offset, ResponseMemoryPool.Reservation reservation) {
-        long waitUntil = gateway.nowMillis() + WAIT.toMillis();
-        PartitionRequest.Fetch fetch = new PartitionRequest.Fetch(offset, maxBytes, 1, waitUntil, mode);
+        ReadLimits limits = new ReadLimits(maxBytes, 1, (int) WAIT.toMillis());
+        Step reader = new Step(target, offset, reservation);
+        long waitUntil = gateway.nowMillis() + THROTTLE_WAIT.toMillis();
+        return new ThrottledRead<>(context, reader, limits, ThrottledRead.HEAP_BYTES, waitUntil).start().thenApply(next -> {
+            SubscribeResponse response = next.second();
+            if (unreportedThrottleMillis == 0 || !response.hasFetched()) {
+                return next;
+            }
+            SubscribeResponse reported = response.toBuilder().setThrottleMillis(unreportedThrottleMillis).build();
+            unreportedThrottleMillis = 0;
+            return Pair.create(next.first(), reported);
+        });
+    }
+
+    /** The read of one chunk. */
+    private final class Step implements ThrottledRead.Reader<Pair<Position, SubscribeResponse>> {
+        private final PartitionTarget target;
+        private final long offset;
+        private final ResponseMemoryPool.Reservation reservation;
+
+        Step(PartitionTarget target, long offset, ResponseMemoryPool.Reservation reservation) {
+            this.target = target;
+            this.offset = offset;
+            this.reservation = reservation;
+        }
+
+        @Override
+        public CompletionStage<Pair<Position, SubscribeResponse>> read(ReadLimits limits) {
+            return limits.allowsRecords()
+                    ? fetch(target, offset, limits, reservation)
+                    : CompletableFuture.completedFuture(
+                            Pair.create(new Position.At(offset), SubscribeResponse.getDefaultInstance()));
+        }
+
+        @Override
+        public long sizeBytes(Pair<Position, SubscribeResponse> next) {
+            return next.second().getSerializedSize();
+        }
+
+        @Override
+        public void discard() {
+            reservation.release();
+        }
+
+        @Override
+        public Pair<Position, SubscribeResponse> withThrottleMillis(Pair<Position, SubscribeResponse> next, int millis) {
+            unreportedThrottleMillis = (int) Math.min(Integer.MAX_VALUE, (long) unreportedThrottleMillis + millis);
+            return next;
+        }
+    }
+
+    private CompletionStage<Pair<Position, SubscribeResponse>> fetch(
+            PartitionTarget target, long offset, ReadLimits limits, ResponseMemoryPool.Reservation reservation) {
+        long waitUntil = gateway.nowMillis() + limits.waitMillis();
+        PartitionRequest.Fetch fetch = new PartitionRequest.Fetch(offset, limits.maxBytes(), 1, waitUntil, mode);
         return context.fetch(target, fetch, waitUntil + requestTimeout.toMillis(), reservation)
                 .thenApplyAsync(
                         fetched -> {
                             authorize();
-                            FetchResult result = FetchResult.of(fetched, format, offset, maxBytes);
+                            FetchResult result = FetchResult.of(fetched, format, offset, limits.maxBytes());
                             reservation.resize(result.heapBytes());
                             if (fetched.batches().isEmpty()) {
                                 return Pair.create(new Position.At(offset), SubscribeResponse.getDefaultInstance());

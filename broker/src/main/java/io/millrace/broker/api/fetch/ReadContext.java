@@ -1,5 +1,9 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.ReadMode;
+import java.util.OptionalLong;
+import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.request.RequestContext;
@@ -21,6 +25,7 @@ public final class ReadContext {
     private final RequestContext caller;
     private final PartitionGateway gateway;
     private final HighWatermarkCache highWatermarks;
+    private final RateQuota quota;
     private final ResponseMemoryPool.Account memory;
     private final boolean zeroCopy;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
@@ -34,17 +39,31 @@ public final class ReadContext {
             RequestContext caller,
             PartitionGateway gateway,
             HighWatermarkCache highWatermarks,
+            RateQuota quota,
             ResponseMemoryPool.Account memory,
             boolean zeroCopy) {
         this.caller = caller;
         this.gateway = gateway;
         this.highWatermarks = highWatermarks;
+        this.quota = quota;
         this.memory = memory;
         this.zeroCopy = zeroCopy;
     }
 
     RequestContext caller() {
         return caller;
+    }
+
+    RateQuota quota() {
+        return quota;
+    }
+
+    long nowMillis() {
+        return gateway.nowMillis();
+    }
+
+    boolean isClosed() {
+        return memory.isClosed();
     }
 
     boolean zeroCopy() {
@@ -77,6 +96,15 @@ public final class ReadContext {
                     highWatermarks.update(target.key(), found.highWatermark());
                     return fetched(send(target, fetch, deadlineMillis, reservation));
                 });
+    }
+
+    /** Returns what a fetch would return, without the records. */
+    CompletionStage<PartitionReply.Fetched> fetchOffsetsOnly(PartitionTarget target, ReadMode mode, long deadlineMillis) {
+        return send(target, new PartitionRequest.Offsets(OptionalLong.empty(), mode), deadlineMillis)
+                .response()
+                .thenApply(PartitionReply.Offsets.class::cast)
+                .thenApply(offsets -> new PartitionReply.Fetched(
+                        offsets.requestId(), LogSlice.EMPTY, offsets.logStartOffset(), offsets.highWatermark()));
     }
 
     private static CompletionStage<PartitionReply.Fetched> fetched(PartitionCall call) {

@@ -12,6 +12,9 @@ import io.millrace.protocol.v1.FetchRequest;
  */
 record ReadLimits(int maxBytes, int minBytes, int waitMillis) {
     static final int PARTITIONS_MAX = 1_000;
+
+    /** The limits of a read that returns only offsets, because its caller is over the quota. */
+    static final ReadLimits NO_RECORDS = new ReadLimits(0, 0, 0);
     private static final int TOTAL_BYTES_MAX = 8 << 20;
 
     private static final int BYTES_DEFAULT = 1 << 20;
@@ -31,6 +34,18 @@ record ReadLimits(int maxBytes, int minBytes, int waitMillis) {
                     "max_wait_millis", Integer.toUnsignedString(wait) + " exceeds the limit of " + WAIT_MILLIS_MAX);
         }
         return new ReadLimits(maxBytes, bytes(request.getMinBytes(), 1, maxBytes), wait);
+    }
+
+    boolean allowsRecords() {
+        return maxBytes > 0;
+    }
+
+    ReadLimits atMost(long bytes) {
+        return new ReadLimits((int) Math.min(maxBytes, bytes), (int) Math.min(minBytes, bytes), waitMillis);
+    }
+
+    ReadLimits withoutWait() {
+        return new ReadLimits(maxBytes, minBytes, 0);
     }
 
     /** Returns the byte limit for each of several partitions that has no limit of its own. */

@@ -26,10 +26,8 @@ final class ThrottledRead<T> {
 
     /** The steps that depend on the kind of read. */
     interface Reader<T> {
+        /** Reads once. The limits may be {@link ReadLimits#NO_RECORDS}. */
         CompletionStage<T> read(ReadLimits limits);
-
-        /** Returns the response without records. */
-        CompletionStage<T> readNothing();
 
         /** Returns the bytes that the client would receive, or 0 if the response has no records. */
         long sizeBytes(T response);
@@ -57,13 +55,12 @@ final class ThrottledRead<T> {
      * @param waitUntilMillis when the read stops waiting for the quota and returns no records
      */
     ThrottledRead(
-            RateQuota quota,
             ReadContext context,
             Reader<T> reader,
             ReadLimits limits,
             long heapBytes,
             long waitUntilMillis) {
-        this.quota = quota;
+        this.quota = context.quota();
         this.context = context;
         this.reader = reader;
         this.limits = limits;
@@ -97,7 +94,7 @@ final class ThrottledRead<T> {
             throttleMillis += ended.waitedMillis();
             return ended.admitted()
                     ? readPrepaid(limits.atMost(turnBytes).withoutWait(), estimate, throttle)
-                    : reader.readNothing().thenApply(this::reportDelay);
+                    : reader.read(ReadLimits.NO_RECORDS).thenApply(this::reportDelay);
         });
         long waitMillisMax = waitUntilMillis - context.nowMillis();
         throttle.enqueue(new Throttle.Waiter(estimate, heapBytes, waitMillisMax, context::isClosed, turn));

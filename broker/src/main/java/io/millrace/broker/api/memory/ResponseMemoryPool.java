@@ -68,7 +68,7 @@ public final class ResponseMemoryPool {
     public final class Account {
         private final String connection;
         private long held;
-        private boolean closed;
+        private volatile boolean closed;
 
         private Account(String connection) {
             this.connection = connection;
@@ -76,6 +76,11 @@ public final class ResponseMemoryPool {
 
         public String connection() {
             return connection;
+        }
+
+        /** Returns whether the call has ended. */
+        public boolean isClosed() {
+            return closed;
         }
 
         /** Creates an empty reservation for one response. */

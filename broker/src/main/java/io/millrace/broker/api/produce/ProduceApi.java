@@ -1,5 +1,7 @@
 package io.millrace.broker.api.produce;
 
+import io.millrace.broker.security.quota.Throttle;
+import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
@@ -39,6 +41,7 @@ public final class ProduceApi {
     private static final long ACCOUNTED_BYTES_MIN = 1 << 10;
 
     private final AccessControl access;
+    private final RateQuota quota;
     private final ProduceValidator validator;
     private final TopicLookup topics;
     private final PartitionGateway gateway;
@@ -56,6 +59,7 @@ public final class ProduceApi {
      */
     public ProduceApi(
             AccessControl access,
+            RateQuota quota,
             ProduceValidator validator,
             TopicLookup topics,
             PartitionGateway gateway,
@@ -66,6 +70,7 @@ public final class ProduceApi {
             RequestTimeouts timeouts,
             ExceptionMapper exceptionMapper) {
         this.access = access;
+        this.quota = quota;
         this.validator = validator;
         this.topics = topics;
         this.gateway = gateway;
@@ -110,7 +115,7 @@ public final class ProduceApi {
                             reservation)
                     .handle((response, thrown) -> thrown == null
                             ? streamResponse(id).setResponse(response).build()
-                            : failed(id, thrown))
+                            : rejection(id, thrown, reservation))
                     .thenApply(streamResponse -> new OutboundResponse<>(streamResponse, reservation::release));
         } catch (RuntimeException e) {
             return CompletableFuture.completedFuture(
@@ -118,28 +123,47 @@ public final class ProduceApi {
         }
     }
 
-    /** Reserves the response's memory before writing, because the request cannot be rejected afterwards. */
+    /** Writes a request now, or when the caller's quota allows it. */
     private CompletionStage<ProduceResponse> produce(
             ProduceRequest request,
             long timeoutMillis,
             WriteContext context,
             ResponseMemoryPool.Reservation reservation) {
         access.require(context.caller(), Operation.WRITE, Resource.topic(request.getTopic()));
+        long deadlineMillis = gateway.nowMillis() + timeoutMillis;
+        Throttle throttle = quota.of(context.caller().principal());
+        if (throttle == null) {
+            return write(request, deadlineMillis, context, reservation);
+        }
+        return ThrottledWrite.start(throttle, request, timeoutMillis, context, delayed -> {
+            if (delayed) { // the caller may have lost access in the meantime
+                access.require(context.caller(), Operation.WRITE, Resource.topic(request.getTopic()));
+            }
+            return write(request, deadlineMillis, context, reservation);
+        });
+    }
+
+    /** Reserves the response's memory before writing, because the request cannot be rejected afterwards. */
+    private CompletionStage<ProduceResponse> write(
+            ProduceRequest request,
+            long deadlineMillis,
+            WriteContext context,
+            ResponseMemoryPool.Reservation reservation) {
         ProduceValidator.ValidatedProduce accepted = validator.validate(request);
         reserveIfLarge(reservation, accepted.responseBytesMax());
         PartitionRequest.Produce produce = accepted.produce();
         return produce == null
                 ? CompletableFuture.completedFuture(nothingWritten(accepted))
-                : context.send(accepted.target(), produce, gateway.nowMillis() + timeoutMillis)
+                : context.send(accepted.target(), produce, deadlineMillis)
                         .thenApply(reply -> produced(accepted, reply));
     }
 
     /**
-     * Builds the error response for a request that wrote nothing. Returns OVERLOADED instead if there is no memory for
+     * Builds the error response for a request that has failed. Returns OVERLOADED instead if there is no memory for
      * its list of invalid messages.
      */
     private ProduceStreamResponse rejection(
-            long id, RuntimeException cause, ResponseMemoryPool.Reservation reservation) {
+            long id, Throwable cause, ResponseMemoryPool.Reservation reservation) {
         reservation.release();
         ProduceStreamResponse rejection = failed(id, cause);
         try {

@@ -40,6 +40,10 @@ public final class WriteContext {
         return caller;
     }
 
+    boolean isClosed() {
+        return responseMemory.isClosed();
+    }
+
     /** Creates a reservation for one response. */
     ResponseMemoryPool.Reservation newReservation() {
         return responseMemory.newReservation();

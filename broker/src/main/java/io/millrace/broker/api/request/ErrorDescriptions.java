@@ -433,7 +433,7 @@ public final class ErrorDescriptions {
                             "the quota " + f.quota() + " is exceeded; the limit is " + f.limit() + " on each broker")
                     .with("quota", f.quota())
                     .with("limit", f.limit())
-                    .retryAfter(STARTUP_RETRY_DELAY);
+                    .retryAfter(Duration.ofMillis(f.retryMillis()));
         } else if (apiError instanceof ApiError.UnknownUser f) {
             return description(Code.NOT_FOUND, ErrorReason.UNKNOWN_USER, "there is no user '" + escape(f.user()) + "'")
                     .with("user", escape(f.user()));

@@ -22,6 +22,9 @@ public final class RequestMeters implements RequestListener {
     private final TopicMeters topics;
     private final Timer produce;
     private final Timer fetch;
+    private final Timer produceThrottle;
+    private final Timer fetchThrottle;
+    private final Counter connectionsOverQuota;
     private final LongAdder coordinated = new LongAdder();
     private final LongAdder denials = new LongAdder();
     private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
@@ -39,12 +42,36 @@ public final class RequestMeters implements RequestListener {
                 "millrace.fetch",
                 "Time from validating a partition fetch to responding, including the wait for records.",
                 LATENCIES_MILLIS);
+        this.produceThrottle = throttleTimer(registry, "produce");
+        this.fetchThrottle = throttleTimer(registry, "fetch");
+        this.connectionsOverQuota = Counter.builder("millrace.quota.connections.rejected")
+                .description("Handshakes and calls that were rejected because their principal had too many connections.")
+                .register(registry);
         FunctionCounter.builder("millrace.group.requests", coordinated, LongAdder::sum)
                 .description("Consumer group requests completed through this broker.")
                 .register(registry);
         FunctionCounter.builder("millrace.authorization.denials", denials, LongAdder::sum)
                 .description("Requests and parts of requests that were denied. Excludes entries omitted from listings.")
                 .register(registry);
+    }
+
+    private static Timer throttleTimer(MeterRegistry registry, String quota) {
+        return Timer.builder("millrace.quota.throttle")
+                .description("Time that requests waited because of a rate quota, for each kind of quota.")
+                .tag("quota", quota)
+                .register(registry);
+    }
+
+    public void recordProduceThrottle(long nanos) {
+        produceThrottle.record(nanos, TimeUnit.NANOSECONDS);
+    }
+
+    public void recordFetchThrottle(long nanos) {
+        fetchThrottle.record(nanos, TimeUnit.NANOSECONDS);
+    }
+
+    public void recordConnectionOverQuota() {
+        connectionsOverQuota.increment();
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.millrace.broker.api.fetch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.security.quota.VirtualQuotas;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.ActorRef;
 import akka.stream.testkit.TestSubscriber;
@@ -87,6 +88,7 @@ class PartitionSubscriptionTest {
     private final ResponseMemoryPool memory = new ResponseMemoryPool(() -> 64 << 20);
     private final FetchApi fetchApi = new FetchApi(
             new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
+            new VirtualQuotas().quotas().fetch(),
             topics(),
             new PartitionGateway(
                     List.of(router),

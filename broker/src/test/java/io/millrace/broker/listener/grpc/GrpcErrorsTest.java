@@ -115,7 +115,7 @@ class GrpcErrorsTest {
                         "problem"),
                 row(new ApiError.SecurityDisabled(), Code.FAILED_PRECONDITION, ErrorReason.SECURITY_DISABLED, false),
                 row(
-                        new ApiError.QuotaExceeded("connections", 5),
+                        new ApiError.QuotaExceeded("connections", 5, 1_000),
                         Code.RESOURCE_EXHAUSTED,
                         ErrorReason.QUOTA_EXCEEDED,
                         true,
