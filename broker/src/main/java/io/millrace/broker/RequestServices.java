@@ -1,9 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.broker.observability.metrics.RequestMeters;
-import io.millrace.broker.security.quota.QuotaMetrics;
-import io.millrace.broker.security.quota.QuotaScheduler;
-import io.millrace.broker.security.quota.Quotas;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
@@ -26,6 +22,7 @@ import io.millrace.broker.observability.health.HealthMonitor;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerGauges;
+import io.millrace.broker.observability.metrics.RequestMeters;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
@@ -34,6 +31,9 @@ import io.millrace.broker.routing.RequestRouter;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.authentication.ClusterAuthenticator;
 import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.broker.security.quota.QuotaMetrics;
+import io.millrace.broker.security.quota.QuotaScheduler;
+import io.millrace.broker.security.quota.Quotas;
 import io.millrace.protocol.Version;
 import java.time.Clock;
 import java.util.ArrayList;
@@ -138,9 +138,11 @@ final class RequestServices {
         return new Quotas(
                 () -> shared.metadata().current().security().quotas(),
                 resources.authorizer()::isSuperUser,
-                () -> Math.max(liveSettings.get().clientListener().pendingBytesMax() / 2, 2L * settings.requestBytesMax()),
+                () -> Math.max(
+                        liveSettings.get().clientListener().pendingBytesMax() / 2, 2L * settings.requestBytesMax()),
                 QuotaScheduler.system(context.getSystem().executionContext()),
-                new QuotaMetrics(meters::recordProduceThrottle, meters::recordFetchThrottle, meters::recordConnectionOverQuota));
+                new QuotaMetrics(
+                        meters::recordProduceThrottle, meters::recordFetchThrottle, meters::recordConnectionOverQuota));
     }
 
     private PartitionGateway startGateway() {

@@ -1,6 +1,5 @@
 package io.millrace.broker.api;
 
-import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterApi;
 import io.millrace.broker.api.consume.ConsumeApi;
@@ -29,6 +28,7 @@ import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Optional;

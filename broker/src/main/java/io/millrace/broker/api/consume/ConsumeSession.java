@@ -154,7 +154,8 @@ final class ConsumeSession implements StreamMembership.Listener {
     }
 
     /** Reports that the client has read the previous response, and returns the next one, or null if there is none. */
-    @Nullable ConsumeResponse poll() {
+    @Nullable
+    ConsumeResponse poll() {
         releases.forEach(Runnable::run);
         releases.clear();
         long uncommitted = uncommittedRecords();
@@ -189,7 +190,9 @@ final class ConsumeSession implements StreamMembership.Listener {
         }
         partitions.remove(next.id());
         partitions.put(next.id(), next);
-        return response.setBatch(next.take(recordsMax)).setThrottleMillis(next.takeThrottleMillis()).build();
+        return response.setBatch(next.take(recordsMax))
+                .setThrottleMillis(next.takeThrottleMillis())
+                .build();
     }
 
     private void releaseAfterSend(Runnable release) {
@@ -224,7 +227,8 @@ final class ConsumeSession implements StreamMembership.Listener {
     }
 
     /** Returns the error that ends the stream, or null. The session still has to close. */
-    @Nullable ApiError failure() {
+    @Nullable
+    ApiError failure() {
         return failure;
     }
 

@@ -1,6 +1,5 @@
 package io.millrace.broker.api.fetch;
 
-import io.millrace.broker.security.quota.RateQuota;
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
 import akka.stream.javadsl.Source;
@@ -21,6 +20,7 @@ import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.TopicName;
@@ -206,8 +206,14 @@ public final class FetchApi {
         // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         FetchResponseReader reader = new FetchResponseReader(
-                allowed -> read(
-                        request, denied, allowed, allowed.waitMillis() > 0 ? waitUntil : 0, deadline, context, reservation),
+                (allowed, delayed) -> read(
+                        request,
+                        delayed ? authorize(request, context.caller()) : denied,
+                        allowed,
+                        allowed.waitMillis() > 0 ? waitUntil : 0,
+                        deadline,
+                        context,
+                        reservation),
                 reservation);
         long heapBytes = ThrottledRead.HEAP_BYTES
                 + request.getSerializedSize()
@@ -231,12 +237,19 @@ public final class FetchApi {
         }
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
         int slicedBytesMax = context.zeroCopy() && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
-        CompletionStage<PartitionReply.Fetched> fetched = limits.allowsRecords() ? context.fetch(
-                target,
-                new PartitionRequest.Fetch(
-                        request.getOffset(), limits.maxBytes(), limits.minBytes(), waitUntil, mode, slicedBytesMax),
-                deadline,
-                reservation) : context.fetchOffsetsOnly(target, mode, deadline);
+        CompletionStage<PartitionReply.Fetched> fetched = limits.allowsRecords()
+                ? context.fetch(
+                        target,
+                        new PartitionRequest.Fetch(
+                                request.getOffset(),
+                                limits.maxBytes(),
+                                limits.minBytes(),
+                                waitUntil,
+                                mode,
+                                slicedBytesMax),
+                        deadline,
+                        reservation)
+                : context.fetchOffsetsOnly(target, mode, deadline);
         Function<PartitionReply.Fetched, OutboundResponse<FetchResponse>> response = found -> {
             access.require(context.caller(), Operation.READ, Resource.topic(target.topic())); // again, after the wait
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());

@@ -4,17 +4,17 @@ import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.protocol.v1.FetchResponse;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 
 /** The part of a {@link ThrottledRead} that is specific to a fetch. */
 record FetchResponseReader(
-        Function<ReadLimits, CompletionStage<OutboundResponse<FetchResponse>>> fetch,
+        BiFunction<ReadLimits, Boolean, CompletionStage<OutboundResponse<FetchResponse>>> fetch,
         ResponseMemoryPool.Reservation reservation)
         implements ThrottledRead.Reader<OutboundResponse<FetchResponse>> {
 
     @Override
-    public CompletionStage<OutboundResponse<FetchResponse>> read(ReadLimits limits) {
-        return fetch.apply(limits);
+    public CompletionStage<OutboundResponse<FetchResponse>> read(ReadLimits limits, boolean delayed) {
+        return fetch.apply(limits, delayed);
     }
 
     @Override

@@ -194,15 +194,19 @@ final class PartitionSubscription {
         ReadLimits limits = new ReadLimits(maxBytes, 1, (int) WAIT.toMillis());
         Step reader = new Step(target, offset, reservation);
         long waitUntil = gateway.nowMillis() + THROTTLE_WAIT.toMillis();
-        return new ThrottledRead<>(context, reader, limits, ThrottledRead.HEAP_BYTES, waitUntil).start().thenApply(next -> {
-            SubscribeResponse response = next.second();
-            if (unreportedThrottleMillis == 0 || !response.hasFetched()) {
-                return next;
-            }
-            SubscribeResponse reported = response.toBuilder().setThrottleMillis(unreportedThrottleMillis).build();
-            unreportedThrottleMillis = 0;
-            return Pair.create(next.first(), reported);
-        });
+        return new ThrottledRead<>(context, reader, limits, ThrottledRead.HEAP_BYTES, waitUntil)
+                .start()
+                .thenApply(next -> {
+                    SubscribeResponse response = next.second();
+                    if (unreportedThrottleMillis == 0 || !response.hasFetched()) {
+                        return next;
+                    }
+                    SubscribeResponse reported = response.toBuilder()
+                            .setThrottleMillis(unreportedThrottleMillis)
+                            .build();
+                    unreportedThrottleMillis = 0;
+                    return Pair.create(next.first(), reported);
+                });
     }
 
     /** The read of one chunk. */
@@ -218,9 +222,9 @@ final class PartitionSubscription {
         }
 
         @Override
-        public CompletionStage<Pair<Position, SubscribeResponse>> read(ReadLimits limits) {
+        public CompletionStage<Pair<Position, SubscribeResponse>> read(ReadLimits limits, boolean delayed) {
             return limits.allowsRecords()
-                    ? fetch(target, offset, limits, reservation)
+                    ? fetch(delayed ? target() : target, offset, limits, reservation)
                     : CompletableFuture.completedFuture(
                             Pair.create(new Position.At(offset), SubscribeResponse.getDefaultInstance()));
         }
@@ -236,7 +240,8 @@ final class PartitionSubscription {
         }
 
         @Override
-        public Pair<Position, SubscribeResponse> withThrottleMillis(Pair<Position, SubscribeResponse> next, int millis) {
+        public Pair<Position, SubscribeResponse> withThrottleMillis(
+                Pair<Position, SubscribeResponse> next, int millis) {
             unreportedThrottleMillis = (int) Math.min(Integer.MAX_VALUE, (long) unreportedThrottleMillis + millis);
             return next;
         }

@@ -1,9 +1,5 @@
 package io.millrace.broker.api.fetch;
 
-import io.millrace.partition.replica.api.LogSlice;
-import io.millrace.partition.replica.api.ReadMode;
-import java.util.OptionalLong;
-import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.request.RequestContext;
@@ -11,7 +7,11 @@ import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.quota.RateQuota;
+import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -99,7 +99,8 @@ public final class ReadContext {
     }
 
     /** Returns what a fetch would return, without the records. */
-    CompletionStage<PartitionReply.Fetched> fetchOffsetsOnly(PartitionTarget target, ReadMode mode, long deadlineMillis) {
+    CompletionStage<PartitionReply.Fetched> fetchOffsetsOnly(
+            PartitionTarget target, ReadMode mode, long deadlineMillis) {
         return send(target, new PartitionRequest.Offsets(OptionalLong.empty(), mode), deadlineMillis)
                 .response()
                 .thenApply(PartitionReply.Offsets.class::cast)

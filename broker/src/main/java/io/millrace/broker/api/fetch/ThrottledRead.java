@@ -26,8 +26,12 @@ final class ThrottledRead<T> {
 
     /** The steps that depend on the kind of read. */
     interface Reader<T> {
-        /** Reads once. The limits may be {@link ReadLimits#NO_RECORDS}. */
-        CompletionStage<T> read(ReadLimits limits);
+        /**
+         * Reads once. The limits may be {@link ReadLimits#NO_RECORDS}.
+         *
+         * @param delayed whether the read has waited, so that the caller may have lost access
+         */
+        CompletionStage<T> read(ReadLimits limits, boolean delayed);
 
         /** Returns the bytes that the client would receive, or 0 if the response has no records. */
         long sizeBytes(T response);
@@ -54,12 +58,7 @@ final class ThrottledRead<T> {
      * @param heapBytes the memory that the request holds while it waits
      * @param waitUntilMillis when the read stops waiting for the quota and returns no records
      */
-    ThrottledRead(
-            ReadContext context,
-            Reader<T> reader,
-            ReadLimits limits,
-            long heapBytes,
-            long waitUntilMillis) {
+    ThrottledRead(ReadContext context, Reader<T> reader, ReadLimits limits, long heapBytes, long waitUntilMillis) {
         this.quota = context.quota();
         this.context = context;
         this.reader = reader;
@@ -73,7 +72,7 @@ final class ThrottledRead<T> {
         if (throttle != null && !throttle.tryAcquire(0)) {
             return enqueue(throttle);
         }
-        return reader.read(throttle == null ? limits : limits.atMost(throttle.bytesPerSecond()))
+        return reader.read(throttle == null ? limits : limits.atMost(throttle.bytesPerSecond()), false)
                 .thenCompose(response -> settle(response, 0));
     }
 
@@ -94,7 +93,7 @@ final class ThrottledRead<T> {
             throttleMillis += ended.waitedMillis();
             return ended.admitted()
                     ? readPrepaid(limits.atMost(turnBytes).withoutWait(), estimate, throttle)
-                    : reader.read(ReadLimits.NO_RECORDS).thenApply(this::reportDelay);
+                    : reader.read(ReadLimits.NO_RECORDS, true).thenApply(this::reportDelay);
         });
         long waitMillisMax = waitUntilMillis - context.nowMillis();
         throttle.enqueue(new Throttle.Waiter(estimate, heapBytes, waitMillisMax, context::isClosed, turn));
@@ -103,7 +102,7 @@ final class ThrottledRead<T> {
 
     private CompletionStage<T> readPrepaid(ReadLimits turnLimits, long prepaidBytes, Throttle throttle) {
         return CompletableFuture.completedFuture(turnLimits)
-                .thenCompose(reader::read)
+                .thenCompose(allowed -> reader.read(allowed, true))
                 .whenComplete((response, thrown) -> {
                     if (thrown != null) {
                         throttle.refund(prepaidBytes);

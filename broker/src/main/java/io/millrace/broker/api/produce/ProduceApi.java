@@ -1,7 +1,5 @@
 package io.millrace.broker.api.produce;
 
-import io.millrace.broker.security.quota.Throttle;
-import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
@@ -17,6 +15,8 @@ import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.security.quota.RateQuota;
+import io.millrace.broker.security.quota.Throttle;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.security.Operation;
@@ -162,8 +162,7 @@ public final class ProduceApi {
      * Builds the error response for a request that has failed. Returns OVERLOADED instead if there is no memory for
      * its list of invalid messages.
      */
-    private ProduceStreamResponse rejection(
-            long id, Throwable cause, ResponseMemoryPool.Reservation reservation) {
+    private ProduceStreamResponse rejection(long id, Throwable cause, ResponseMemoryPool.Reservation reservation) {
         reservation.release();
         ProduceStreamResponse rejection = failed(id, cause);
         try {

@@ -45,7 +45,8 @@ public final class RequestMeters implements RequestListener {
         this.produceThrottle = throttleTimer(registry, "produce");
         this.fetchThrottle = throttleTimer(registry, "fetch");
         this.connectionsOverQuota = Counter.builder("millrace.quota.connections.rejected")
-                .description("Handshakes and calls that were rejected because their principal had too many connections.")
+                .description(
+                        "Handshakes and calls that were rejected because their principal had too many connections.")
                 .register(registry);
         FunctionCounter.builder("millrace.group.requests", coordinated, LongAdder::sum)
                 .description("Consumer group requests completed through this broker.")

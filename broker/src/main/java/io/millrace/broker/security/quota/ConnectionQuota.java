@@ -120,7 +120,8 @@ public final class ConnectionQuota {
             synchronized (ConnectionQuota.this) {
                 closed = true;
                 for (Principal principal : principals) {
-                    leases.computeIfPresent(principal, (key, held) -> held.remove(this) && held.isEmpty() ? null : held);
+                    leases.computeIfPresent(
+                            principal, (key, held) -> held.remove(this) && held.isEmpty() ? null : held);
                 }
             }
         }

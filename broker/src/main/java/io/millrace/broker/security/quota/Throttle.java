@@ -259,6 +259,7 @@ public final class Throttle {
     private void endWait(Entry entry, boolean admitted) {
         long waitedNanos = scheduler.nanoTime() - entry.sinceNanos();
         quota.recordDelay(waitedNanos);
-        entry.waiter().turn().complete(new Turn(admitted, (int) Math.max(1, TimeUnit.NANOSECONDS.toMillis(waitedNanos))));
+        entry.waiter().turn().complete(new Turn(admitted, (int)
+                Math.max(1, TimeUnit.NANOSECONDS.toMillis(waitedNanos))));
     }
 }

@@ -2,7 +2,6 @@ package io.millrace.broker.api.fetch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.security.quota.VirtualQuotas;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.ActorRef;
 import akka.stream.testkit.TestSubscriber;
@@ -26,6 +25,7 @@ import io.millrace.broker.routing.RequestListener;
 import io.millrace.broker.routing.RequestRouter;
 import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.security.audit.AuditLog;
+import io.millrace.broker.security.quota.VirtualQuotas;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.model.Payload;

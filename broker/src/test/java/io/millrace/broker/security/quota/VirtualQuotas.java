@@ -41,7 +41,9 @@ public final class VirtualQuotas implements QuotaScheduler {
 
     /** Sets both rates of a principal. 0 removes them. */
     public void setRate(Principal principal, long bytesPerSecond) {
-        alter(principal, new Quota(OptionalLong.of(bytesPerSecond), OptionalLong.of(bytesPerSecond), OptionalInt.empty()));
+        alter(
+                principal,
+                new Quota(OptionalLong.of(bytesPerSecond), OptionalLong.of(bytesPerSecond), OptionalInt.empty()));
     }
 
     public void setConnections(Principal principal, int count) {
