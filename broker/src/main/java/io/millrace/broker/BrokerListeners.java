@@ -71,6 +71,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                 new GrpcServer(system, live, apis, readiness::isReady),
                 new NativeProtocol(apis, live.get(), system.executionContext()));
         registerMeters(meters, protocols);
+        clients.connections().setQuota(apis.quotas().connections());
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
             apis.quotas().stop();

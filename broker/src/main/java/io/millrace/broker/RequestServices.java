@@ -30,10 +30,10 @@ import io.millrace.broker.routing.ReplicaInspector;
 import io.millrace.broker.routing.RequestRouter;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.authentication.ClusterAuthenticator;
-import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.security.quota.QuotaMetrics;
 import io.millrace.broker.security.quota.QuotaScheduler;
 import io.millrace.broker.security.quota.Quotas;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.protocol.Version;
 import java.time.Clock;
 import java.util.ArrayList;
@@ -137,7 +137,7 @@ final class RequestServices {
         LiveSettings liveSettings = shared.liveSettings();
         return new Quotas(
                 () -> shared.metadata().current().security().quotas(),
-                resources.authorizer()::isSuperUser,
+                resources.authorizer(shared.metadata()::current)::isSuperUser,
                 () -> Math.max(
                         liveSettings.get().clientListener().pendingBytesMax() / 2, 2L * settings.requestBytesMax()),
                 QuotaScheduler.system(context.getSystem().executionContext()),

@@ -206,9 +206,9 @@ public final class FetchApi {
         // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         FetchResponseReader reader = new FetchResponseReader(
-                (allowed, delayed) -> read(
+                allowed -> read(
                         request,
-                        delayed ? authorize(request, context.caller()) : denied,
+                        denied,
                         allowed,
                         allowed.waitMillis() > 0 ? waitUntil : 0,
                         deadline,

@@ -4,17 +4,17 @@ import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.protocol.v1.FetchResponse;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /** The part of a {@link ThrottledRead} that is specific to a fetch. */
 record FetchResponseReader(
-        BiFunction<ReadLimits, Boolean, CompletionStage<OutboundResponse<FetchResponse>>> fetch,
+        Function<ReadLimits, CompletionStage<OutboundResponse<FetchResponse>>> fetch,
         ResponseMemoryPool.Reservation reservation)
         implements ThrottledRead.Reader<OutboundResponse<FetchResponse>> {
 
     @Override
-    public CompletionStage<OutboundResponse<FetchResponse>> read(ReadLimits limits, boolean delayed) {
-        return fetch.apply(limits, delayed);
+    public CompletionStage<OutboundResponse<FetchResponse>> read(ReadLimits limits) {
+        return fetch.apply(limits);
     }
 
     @Override

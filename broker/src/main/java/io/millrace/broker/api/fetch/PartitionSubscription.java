@@ -222,9 +222,9 @@ final class PartitionSubscription {
         }
 
         @Override
-        public CompletionStage<Pair<Position, SubscribeResponse>> read(ReadLimits limits, boolean delayed) {
+        public CompletionStage<Pair<Position, SubscribeResponse>> read(ReadLimits limits) {
             return limits.allowsRecords()
-                    ? fetch(delayed ? target() : target, offset, limits, reservation)
+                    ? fetch(target, offset, limits, reservation)
                     : CompletableFuture.completedFuture(
                             Pair.create(new Position.At(offset), SubscribeResponse.getDefaultInstance()));
         }

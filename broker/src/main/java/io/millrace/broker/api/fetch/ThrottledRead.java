@@ -26,12 +26,8 @@ final class ThrottledRead<T> {
 
     /** The steps that depend on the kind of read. */
     interface Reader<T> {
-        /**
-         * Reads once. The limits may be {@link ReadLimits#NO_RECORDS}.
-         *
-         * @param delayed whether the read has waited, so that the caller may have lost access
-         */
-        CompletionStage<T> read(ReadLimits limits, boolean delayed);
+        /** Reads once. The limits may be {@link ReadLimits#NO_RECORDS}. */
+        CompletionStage<T> read(ReadLimits limits);
 
         /** Returns the bytes that the client would receive, or 0 if the response has no records. */
         long sizeBytes(T response);
@@ -72,7 +68,7 @@ final class ThrottledRead<T> {
         if (throttle != null && !throttle.tryAcquire(0)) {
             return enqueue(throttle);
         }
-        return reader.read(throttle == null ? limits : limits.atMost(throttle.bytesPerSecond()), false)
+        return reader.read(throttle == null ? limits : limits.atMost(throttle.bytesPerSecond()))
                 .thenCompose(response -> settle(response, 0));
     }
 
@@ -93,7 +89,7 @@ final class ThrottledRead<T> {
             throttleMillis += ended.waitedMillis();
             return ended.admitted()
                     ? readPrepaid(limits.atMost(turnBytes).withoutWait(), estimate, throttle)
-                    : reader.read(ReadLimits.NO_RECORDS, true).thenApply(this::reportDelay);
+                    : reader.read(ReadLimits.NO_RECORDS).thenApply(this::reportDelay);
         });
         long waitMillisMax = waitUntilMillis - context.nowMillis();
         throttle.enqueue(new Throttle.Waiter(estimate, heapBytes, waitMillisMax, context::isClosed, turn));
@@ -102,7 +98,7 @@ final class ThrottledRead<T> {
 
     private CompletionStage<T> readPrepaid(ReadLimits turnLimits, long prepaidBytes, Throttle throttle) {
         return CompletableFuture.completedFuture(turnLimits)
-                .thenCompose(allowed -> reader.read(allowed, true))
+                .thenCompose(reader::read)
                 .whenComplete((response, thrown) -> {
                     if (thrown != null) {
                         throttle.refund(prepaidBytes);

@@ -1,8 +1,10 @@
 package io.millrace.broker.listener.net;
 
 import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.millrace.broker.security.quota.ConnectionQuota;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.protocol.security.Principal;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.socket.DuplexChannel;
@@ -29,6 +31,7 @@ public final class ClientConnection {
 
     private volatile @Nullable SSLSession tlsSession;
     private @Nullable Future<?> timer;
+    private ConnectionQuota.@Nullable Lease quotaLease;
     private boolean handshakeCompleted;
 
     /** Whether the registry lists this connection as unused or idle, so that a new one may replace it. */
@@ -82,6 +85,25 @@ public final class ClientConnection {
             idleSinceNanos = nowNanos();
             scheduleIdleCheck(limits.idleTimeout().toNanos());
         }
+    }
+
+    /**
+     * Counts this connection against the quota of a principal that has authenticated on it, until it closes.
+     *
+     * @throws io.millrace.broker.error.ApiException QUOTA_EXCEEDED if the principal may have no more connections
+     */
+    void countFor(Principal principal) {
+        ConnectionQuota quota = registry.quota();
+        if (quota == null) {
+            return;
+        }
+        if (quotaLease == null) {
+            ConnectionQuota.Lease lease = quota.open(
+                    () -> close(CloseCause.QUOTA_LOWERED, "its principal has more connections than its quota allows"));
+            quotaLease = lease;
+            var unused = channel.closeFuture().addListener(closed -> lease.close());
+        }
+        quotaLease.admit(principal);
     }
 
     /** Records the start of a request or stream. The connection is not idle until {@link #requestFinished}. */

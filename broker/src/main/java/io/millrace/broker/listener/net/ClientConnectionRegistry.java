@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.net;
 
 import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.millrace.broker.security.quota.ConnectionQuota;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.channel.Channel;
@@ -18,6 +19,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -69,6 +71,8 @@ public final class ClientConnectionRegistry {
     private final Group port = new Group();
     private final Map<InetAddress, Group> byAddress = new HashMap<>();
 
+    private volatile @Nullable ConnectionQuota quota;
+
     /**
      * Creates an empty registry.
      *
@@ -99,6 +103,16 @@ public final class ClientConnectionRegistry {
                 var unusedToo = channel.closeFuture().addListener(closed -> count.decrementAndGet());
             }));
         }
+    }
+
+    /** Sets the quota per principal, which exists only once the broker's services have started. Call it before binding. */
+    public void setQuota(ConnectionQuota connectionQuota) {
+        quota = connectionQuota;
+    }
+
+    @Nullable
+    ConnectionQuota quota() {
+        return quota;
     }
 
     public ReceiveMemoryPool receiveMemory() {

@@ -8,6 +8,8 @@ public enum CloseCause {
     CONNECTION_LIMIT,
     /** The client's address had its maximum number of connections. */
     ADDRESS_LIMIT,
+    /** The connection quota of its principal was lowered. */
+    QUOTA_LOWERED,
     /** A new connection replaced this one at a limit. */
     DISPLACED,
     HANDSHAKE_TIMEOUT,

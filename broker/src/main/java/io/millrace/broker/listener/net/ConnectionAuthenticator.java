@@ -121,6 +121,7 @@ public final class ConnectionAuthenticator {
      * @throws ApiException to reject the callers
      */
     private void admit(Session session) {
+        connection.countFor(session.principal());
         accepted = session;
     }
 

@@ -41,7 +41,7 @@ class ThrottledReadTest {
 
     private final ThrottledRead.Reader<Response> reader = new ThrottledRead.Reader<>() {
         @Override
-        public CompletionStage<Response> read(ReadLimits limits, boolean delayed) {
+        public CompletionStage<Response> read(ReadLimits limits) {
             if (!limits.allowsRecords()) {
                 return CompletableFuture.completedFuture(new Response(0, 0));
             }
