@@ -39,6 +39,7 @@ import picocli.CommandLine.Parameters;
         footer = {
             "",
             "Systems: millrace (native protocol), millrace-unflushed (flush.policy=os), millrace-grpc,"
+                    + " millrace-secure (TLS, password, ACLs),"
                     + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"
                     + " nats-flushed (sync_interval: always; requires nats-server 2.10 or later).",
             "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 1KiB-300p, 100B-1p, 100B-12p (throughput), latency"
@@ -125,7 +126,7 @@ final class BenchMain implements Callable<Integer> {
                     "A smoke test: one run of 5 s per scenario with a short warm-up. The numbers are not meaningful.")
     private boolean quick;
 
-    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+79. Default: 9692.")
+    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+99. Default: 9692.")
     private int basePort = 9_692;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -243,7 +244,8 @@ final class BenchMain implements Callable<Integer> {
     private ServerCluster createCluster(ClusterKind kind) {
         Path own = created(directoryOf(kind));
         return switch (kind) {
-            case MILLRACE -> new MillraceCluster(home, own, basePort);
+            case MILLRACE -> new MillraceCluster(home, own, basePort, false);
+            case MILLRACE_SECURE -> new MillraceCluster(home, own, basePort + 4 * ServerCluster.PORTS, true);
             case KAFKA -> new KafkaCluster(kafkaVersion, home, own, basePort + ServerCluster.PORTS);
             case NATS -> new NatsCluster(false, own, basePort + 2 * ServerCluster.PORTS);
             case NATS_FLUSHED -> new NatsCluster(true, own, basePort + 3 * ServerCluster.PORTS);
@@ -280,7 +282,8 @@ final class BenchMain implements Callable<Integer> {
 
     private DriverProcess driver(SystemUnderTest system) throws IOException {
         String bootstrap = Objects.requireNonNull(servers.get(system.servers)).bootstrap();
-        return new DriverProcess(system, bootstrap, out.resolve("client-" + system + ".log"));
+        return new DriverProcess(
+                system, bootstrap, directoryOf(system.servers), out.resolve("client-" + system + ".log"));
     }
 
     /** Stops all processes and deletes their data. */

@@ -6,6 +6,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 
 /**
  * The client process of one system. It reads {@link Task}s from standard input until that ends, and responds to each
@@ -17,14 +18,14 @@ final class DriverMain {
     /**
      * Runs the client.
      *
-     * @param arguments the system's name and its bootstrap addresses
+     * @param arguments the system's name, its bootstrap addresses and the directory of its servers
      */
     public static void main(String[] arguments) throws Exception {
         ObjectMapper json = new ObjectMapper();
         PrintStream results = System.out;
         System.setOut(System.err); // keep library output out of the results
         BufferedReader tasks = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        try (LoadClient client = client(SystemUnderTest.valueOf(arguments[0]), arguments[1])) {
+        try (LoadClient client = client(SystemUnderTest.valueOf(arguments[0]), arguments[1], Path.of(arguments[2]))) {
             Driver driver = new Driver(client);
             for (String line = tasks.readLine(); line != null; line = tasks.readLine()) {
                 results.println(json.writeValueAsString(execute(driver, json.readValue(line, Task.class))));
@@ -43,11 +44,13 @@ final class DriverMain {
         }
     }
 
-    private static LoadClient client(SystemUnderTest system, String bootstrap) throws Exception {
+    private static LoadClient client(SystemUnderTest system, String bootstrap, Path serverDirectory) throws Exception {
         return switch (system) {
             case MILLRACE -> new MillraceLoadClient(bootstrap, Transport.NATIVE, true);
             case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, Transport.NATIVE, false);
             case MILLRACE_GRPC -> new MillraceLoadClient(bootstrap, Transport.GRPC, true);
+            case MILLRACE_SECURE ->
+                new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap), Transport.NATIVE, true);
             case KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
             case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);

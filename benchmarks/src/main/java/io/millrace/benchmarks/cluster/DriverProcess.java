@@ -19,7 +19,7 @@ final class DriverProcess implements AutoCloseable {
      *
      * @param log the file for its standard error
      */
-    DriverProcess(SystemUnderTest system, String bootstrap, Path log) throws IOException {
+    DriverProcess(SystemUnderTest system, String bootstrap, Path serverDirectory, Path log) throws IOException {
         List<String> command = List.of(
                 System.getProperty("java.home") + "/bin/java",
                 "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
@@ -28,7 +28,8 @@ final class DriverProcess implements AutoCloseable {
                 System.getProperty("java.class.path"),
                 DriverMain.class.getName(),
                 system.name(),
-                bootstrap);
+                bootstrap,
+                serverDirectory.toString());
         process = new ProcessBuilder(command)
                 .redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()))
                 .start();

@@ -18,16 +18,18 @@ final class MillraceCluster implements ServerCluster {
     private final Path home;
     private final Path directory;
     private final int basePort;
+    private final boolean secure;
 
     /**
      * Creates the cluster without starting it.
      *
      * @param home the directory of a built Millrace
      */
-    MillraceCluster(Path home, Path directory, int basePort) {
+    MillraceCluster(Path home, Path directory, int basePort, boolean secure) {
         this.home = home;
         this.directory = directory;
         this.basePort = basePort;
+        this.secure = secure;
     }
 
     @Override
@@ -38,6 +40,9 @@ final class MillraceCluster implements ServerCluster {
     @Override
     public void start() throws Exception {
         ProcessGroup.run(quickstart("start"), directory.resolve("quickstart.out"));
+        if (secure) {
+            new BenchUser(directory).create(bootstrap());
+        }
     }
 
     private ProcessBuilder quickstart(String command) throws IOException {
@@ -45,6 +50,9 @@ final class MillraceCluster implements ServerCluster {
                 List.of(home.resolve("bin/millrace").toString(), "quickstart", command, "--data-dir", "" + directory));
         arguments.addAll(List.of("--base-port", "" + basePort, "--http-base-port", "" + (basePort + COUNT)));
         arguments.addAll(List.of("--cluster-base-port", "" + (basePort + 2 * COUNT)));
+        if (secure && command.equals("start")) {
+            arguments.add("--secure");
+        }
         ProcessBuilder builder = new ProcessBuilder(arguments);
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
@@ -74,7 +82,7 @@ final class MillraceCluster implements ServerCluster {
 
     @Override
     public String description() {
-        return "Millrace";
+        return secure ? "Millrace with security" : "Millrace";
     }
 
     @Override

@@ -31,12 +31,12 @@ final class MillraceLoadClient implements LoadClient {
      * @param flushed whether records are flushed to disk before they are acknowledged
      */
     MillraceLoadClient(String bootstrap, Transport transport, boolean flushed) {
+        this(MillraceClient.builder().bootstrap(bootstrap), transport, flushed);
+    }
+
+    MillraceLoadClient(MillraceClient.Builder builder, Transport transport, boolean flushed) {
         topicSettings = flushed ? Map.of() : Map.of("flush.policy", "os");
-        client = MillraceClient.builder()
-                .bootstrap(bootstrap)
-                .transport(transport)
-                .timeout(Duration.ofSeconds(60))
-                .build();
+        client = builder.transport(transport).timeout(Duration.ofSeconds(60)).build();
     }
 
     @Override

@@ -11,6 +11,10 @@ enum SystemUnderTest {
             ClusterKind.MILLRACE,
             "the same with flush.policy=os: flushing is left to the operating system"),
     MILLRACE_GRPC("millrace-grpc", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, over gRPC"),
+    MILLRACE_SECURE(
+            "millrace-secure",
+            ClusterKind.MILLRACE_SECURE,
+            "the same as millrace, with TLS on all ports, a password and ACLs"),
     KAFKA("kafka", ClusterKind.KAFKA, "acks=all, idempotent; flushing is left to the operating system"),
     KAFKA_FLUSHED("kafka-flushed", ClusterKind.KAFKA, "the same with flush.messages=1: fsync after each append"),
     NATS("nats", ClusterKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
@@ -20,6 +24,7 @@ enum SystemUnderTest {
     /** The servers that a system uses. Two systems may share the same servers with different settings. */
     enum ClusterKind {
         MILLRACE,
+        MILLRACE_SECURE,
         KAFKA,
         NATS,
         NATS_FLUSHED
