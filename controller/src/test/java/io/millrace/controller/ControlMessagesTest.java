@@ -19,6 +19,7 @@ import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
@@ -35,6 +36,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -62,6 +64,13 @@ class ControlMessagesTest {
     }
 
     static Stream<ControllerCommand> commands() {
+        return Stream.concat(
+                otherCommands(),
+                SecuritySamples.changes().stream()
+                        .map(change -> new ControllerCommand.ChangeSecurity(new UUID(1, 2), change, 5_000, REPLY_TO)));
+    }
+
+    private static Stream<ControllerCommand> otherCommands() {
         return Stream.of(
                 new ControllerCommand.CreateTopic(
                         "orders", 12, 3, List.of(), Map.of("flush.policy", "os"), 30_000, REPLY_TO),
@@ -151,6 +160,7 @@ class ControlMessagesTest {
                 new ControllerReply.UnknownPartition("orders", 3, 2),
                 new ControllerReply.UnknownBroker(9),
                 new ControllerReply.Rejected("no"),
+                new ControllerReply.SecurityChangeRejected(SecurityRejection.LAST_SUPER_USER),
                 new ControllerReply.VoterChangeRejected("no"),
                 new ControllerReply.Description(
                         1,
@@ -203,6 +213,7 @@ class ControlMessagesTest {
                 new MetadataResult.TopicDeleted("orders", 7),
                 new MetadataResult.ProducerIdsAllocated(9_000, 1_000),
                 new MetadataResult.Changed(3),
+                new MetadataResult.SecurityChangeRejected(SecurityRejection.USER_EXISTS),
                 new MetadataResult.StaleController(4),
                 new MetadataResult.TopicExists("orders"),
                 new MetadataResult.UnknownTopic("orders"),

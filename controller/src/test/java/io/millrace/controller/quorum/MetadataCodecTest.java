@@ -4,11 +4,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.Samples;
+import io.millrace.controller.SecuritySamples;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.controller.metadata.SecurityChange;
+import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.controller.metadata.User;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.security.ScramCredential;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -17,15 +28,25 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class MetadataCodecTest {
     private static final TreeMap<String, String> FLUSHED_BY_OS = new TreeMap<>(Map.of("flush.policy", "os"));
+
+    private static final List<MetadataCommand> SECURITY_COMMANDS = IntStream.range(
+                    0, SecuritySamples.changes().size())
+            .<MetadataCommand>mapToObj(i -> new MetadataCommand.ChangeSecurity(
+                    1, new UUID(0, i), SecuritySamples.changes().get(i)))
+            .toList();
 
     /** The commands of the golden file, in order. Append to both; never change existing ones. */
     private static final List<MetadataCommand> COMMANDS = List.of(
@@ -97,11 +118,69 @@ class MetadataCodecTest {
 
         Payload encoded = MetadataCodec.encodeState(metadata);
 
-        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8))
-                .isEqualTo(String.join("", golden("metadata-snapshot-v2.json")));
+        String golden = String.join("", golden("metadata-snapshot-v2.json"));
+        String withoutSecurity = golden.replaceFirst("\"security\":.*\"recentChanges\":\\[]},", "");
+        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8)).isEqualTo(golden);
+        assertThat(withoutSecurity).doesNotContain("security");
+        assertThat(MetadataCodec.decodeState(Payload.wrap(withoutSecurity.getBytes(StandardCharsets.UTF_8))))
+                .as("a snapshot from before the security metadata existed")
+                .isEqualTo(metadata);
         assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
         assertThat(MetadataCodec.decodeState(MetadataCodec.encodeState(ClusterMetadata.EMPTY)))
                 .isEqualTo(ClusterMetadata.EMPTY);
+    }
+
+    @Test
+    void securityFormatMatchesTheGoldenFile() throws IOException {
+        List<String> golden = golden("metadata-security-v2.jsonl");
+        ClusterMetadata metadata = Samples.cluster();
+        for (MetadataCommand command : SECURITY_COMMANDS) {
+            metadata = Samples.apply(metadata, command);
+        }
+        Payload snapshot = MetadataCodec.encodeState(metadata);
+        List<String> actual = Stream.concat(
+                        SECURITY_COMMANDS.stream().map(MetadataCodec::toJson),
+                        Stream.of(new String(snapshot.toByteArray(), StandardCharsets.UTF_8)))
+                .toList();
+
+        assertThat(actual).isEqualTo(golden);
+        assertThat(golden.stream().limit(SECURITY_COMMANDS.size()).map(MetadataCodecTest::decode))
+                .isEqualTo(SECURITY_COMMANDS);
+        assertThat(MetadataCodec.decodeState(snapshot)).isEqualTo(metadata);
+        assertThat(SecuritySamples.changes().stream()
+                        .<Class<?>>map(Object::getClass)
+                        .distinct())
+                .containsExactlyInAnyOrder(SecurityChange.class.getPermittedSubclasses());
+    }
+
+    /** The names have the maximum length, in characters that take three bytes. */
+    @Test
+    void largestSecurityMetadataLeavesSpaceForTopicsInASnapshot() {
+        int sample = 100;
+        ClusterMetadata metadata = Samples.cluster();
+        List<ScramCredential> credentials = ScramCredential.createAll("password");
+        for (int i = 0; i < sample; i++) {
+            Principal principal = Principal.user("\u20ac".repeat(Principal.NAME_LENGTH_MAX - 2) + i);
+            Acl acl = Acl.allow(
+                            principal,
+                            Operation.DESCRIBE_CONFIGS,
+                            new Resource(Resource.Type.TRANSACTIONAL_ID, principal.name()))
+                    .fromHost("ffff:".repeat(7) + "ffff");
+            OptionalLong rate = OptionalLong.of(Long.MAX_VALUE);
+            for (SecurityChange change : List.of(
+                    new SecurityChange.CreateUser(
+                            SecuritySamples.by("ops"),
+                            User.of("u".repeat(User.NAME_LENGTH_MAX - 2) + i, false, credentials)),
+                    new SecurityChange.CreateAcls(List.of(acl)),
+                    new SecurityChange.AlterQuota(
+                            principal, new Quota(rate, rate, OptionalInt.of(Integer.MAX_VALUE))))) {
+                metadata = Samples.apply(metadata, new MetadataCommand.ChangeSecurity(1, UUID.randomUUID(), change));
+            }
+        }
+
+        assertThat(metadata.security().recentChanges()).hasSize(3 * sample);
+        assertThat(MetadataCodec.encodeState(metadata).sizeBytes() * (SecurityMetadata.ENTRIES_MAX / sample))
+                .isLessThan(Snapshot.STATE_BYTES_MAX / 8 * 5);
     }
 
     private static MetadataCommand reassign(int partition, int broker) {
@@ -120,7 +199,9 @@ class MetadataCodecTest {
 
     @Test
     void goldenFileCoversEveryCommandType() {
-        assertThat(COMMANDS.stream().<Class<?>>map(Object::getClass).distinct())
+        assertThat(Stream.concat(COMMANDS.stream(), SECURITY_COMMANDS.stream())
+                        .<Class<?>>map(Object::getClass)
+                        .distinct())
                 .containsExactlyInAnyOrder(MetadataCommand.class.getPermittedSubclasses());
     }
 

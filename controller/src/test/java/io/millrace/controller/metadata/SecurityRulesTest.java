@@ -1,0 +1,242 @@
+package io.millrace.controller.metadata;
+
+import static io.millrace.controller.SecuritySamples.READ_ORDERS;
+import static io.millrace.controller.SecuritySamples.by;
+import static io.millrace.controller.SecuritySamples.credential;
+import static io.millrace.controller.SecuritySamples.user;
+import static io.millrace.controller.metadata.SecurityRejection.LAST_SUPER_USER;
+import static io.millrace.controller.metadata.SecurityRejection.SUPER_USER_REQUIRED;
+import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_ACLS;
+import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_QUOTAS;
+import static io.millrace.controller.metadata.SecurityRejection.TOO_MANY_USERS;
+import static io.millrace.controller.metadata.SecurityRejection.UNKNOWN_USER;
+import static io.millrace.controller.metadata.SecurityRejection.USER_EXISTS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.controller.Samples;
+import io.millrace.controller.SecuritySamples;
+import io.millrace.controller.metadata.SecurityChange.AlterQuota;
+import io.millrace.controller.metadata.SecurityChange.AlterUser;
+import io.millrace.controller.metadata.SecurityChange.CreateAcls;
+import io.millrace.controller.metadata.SecurityChange.CreateInitialUsers;
+import io.millrace.controller.metadata.SecurityChange.CreateUser;
+import io.millrace.controller.metadata.SecurityChange.DeleteAcls;
+import io.millrace.controller.metadata.SecurityChange.DeleteUser;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import io.millrace.protocol.security.Resource;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+class SecurityRulesTest {
+    private static final MetadataResult CHANGED = new MetadataResult.Changed(1);
+    private static final MetadataResult UNCHANGED = new MetadataResult.Changed(0);
+
+    private ClusterMetadata metadata = Samples.cluster(1);
+
+    @BeforeEach
+    void createInitialUsers() {
+        assertThat(apply(new CreateInitialUsers(List.of(user("admin", true), user("alice", false)))))
+                .isEqualTo(CHANGED);
+    }
+
+    private MetadataResult apply(SecurityChange change) {
+        return apply(UUID.randomUUID(), change);
+    }
+
+    private MetadataResult apply(UUID id, SecurityChange change) {
+        Applied applied =
+                metadata.apply(metadata.appliedIndex() + 1, new MetadataCommand.ChangeSecurity(1, id, change));
+        metadata = applied.next();
+        return applied.result();
+    }
+
+    private void assertRejected(SecurityChange change, SecurityRejection reason) {
+        SecurityMetadata before = metadata.security();
+        assertThat(apply(change)).isEqualTo(new MetadataResult.SecurityChangeRejected(reason));
+        assertThat(metadata.security()).isSameAs(before);
+    }
+
+    private static AlterUser setSuperUser(String requester, String name, boolean flag) {
+        return new AlterUser(by(requester), name, Optional.of(flag), List.of());
+    }
+
+    private static AlterUser setPassword(String requester, String name) {
+        return new AlterUser(by(requester), name, Optional.empty(), List.of(credential("next")));
+    }
+
+    @Test
+    void initialUsersAreCreatedOnlyOnce() {
+        apply(new DeleteUser(by("admin"), "alice"));
+
+        assertThat(apply(new CreateInitialUsers(List.of(user("alice", true))))).isEqualTo(UNCHANGED);
+        assertThat(metadata.security().users()).containsOnlyKeys("admin");
+    }
+
+    @Test
+    void initialUsersDoNotReplaceExistingOnes() {
+        metadata = Samples.cluster(1);
+        apply(new CreateUser(by("ops"), user("alice", false)));
+
+        apply(new CreateInitialUsers(List.of(user("admin", true), user("alice", true))));
+
+        assertThat(metadata.security().users().values()).containsExactly(user("admin", true), user("alice", false));
+    }
+
+    @Test
+    void alteringAUserKeepsWhatIsNotGiven() {
+        apply(setSuperUser("admin", "alice", true));
+        assertThat(metadata.security().user("alice")).contains(user("alice", true));
+
+        apply(setPassword("admin", "alice"));
+        assertThat(metadata.security().user("alice")).contains(User.of("alice", true, List.of(credential("next"))));
+    }
+
+    @Test
+    void duplicateAndUnknownUsersAreRejected() {
+        assertRejected(new CreateUser(by("admin"), user("alice", true)), USER_EXISTS);
+        assertRejected(setPassword("admin", "bob"), UNKNOWN_USER);
+        assertRejected(new DeleteUser(by("admin"), "bob"), UNKNOWN_USER);
+    }
+
+    @Test
+    void onlyASuperUserChangesSuperUsers() {
+        assertRejected(new CreateUser(by("alice"), user("bob", true)), SUPER_USER_REQUIRED);
+        assertRejected(setSuperUser("alice", "alice", true), SUPER_USER_REQUIRED);
+        assertRejected(setSuperUser("alice", "admin", false), SUPER_USER_REQUIRED);
+        assertRejected(setPassword("alice", "admin"), SUPER_USER_REQUIRED);
+        assertRejected(new DeleteUser(by("alice"), "admin"), SUPER_USER_REQUIRED);
+
+        assertThat(apply(new CreateUser(by("alice"), user("bob", false)))).isEqualTo(CHANGED);
+        assertThat(apply(setPassword("alice", "bob"))).isEqualTo(CHANGED);
+        assertThat(apply(setSuperUser("ops", "bob", true))).isEqualTo(CHANGED);
+    }
+
+    @Test
+    void onlyASuperUserSetsThePasswordOfAConfiguredSuperUser() {
+        assertRejected(new CreateUser(by("alice"), user("ops", false)), SUPER_USER_REQUIRED);
+        assertThat(apply(new CreateUser(by("admin"), user("ops", false)))).isEqualTo(CHANGED);
+        assertRejected(setPassword("alice", "ops"), SUPER_USER_REQUIRED);
+    }
+
+    @Test
+    void lastSuperUserCannotRemoveItself() {
+        assertRejected(new DeleteUser(by("admin"), "admin"), LAST_SUPER_USER);
+        assertRejected(setSuperUser("admin", "admin", false), LAST_SUPER_USER);
+        assertThat(apply(setPassword("admin", "admin"))).isEqualTo(CHANGED);
+    }
+
+    @Test
+    void configuredSuperUserMayDeleteTheLastSuperUserWithAPassword() {
+        assertThat(apply(new DeleteUser(by("ops"), "admin"))).isEqualTo(CHANGED);
+    }
+
+    @Test
+    void twoSuperUsersCannotRemoveEachOtherConcurrently() {
+        apply(setSuperUser("admin", "alice", true));
+
+        assertThat(apply(new DeleteUser(by("alice"), "admin"))).isEqualTo(CHANGED);
+        assertRejected(new DeleteUser(by("admin"), "alice"), SUPER_USER_REQUIRED);
+    }
+
+    @Test
+    void twoSuperUsersCannotBothResignConcurrently() {
+        apply(setSuperUser("admin", "alice", true));
+
+        assertThat(apply(setSuperUser("admin", "admin", false))).isEqualTo(CHANGED);
+        assertRejected(setSuperUser("alice", "alice", false), LAST_SUPER_USER);
+    }
+
+    @Test
+    void retrySucceedsWithoutUndoingALaterChange() {
+        UUID grantId = UUID.randomUUID();
+        UUID createId = UUID.randomUUID();
+        SecurityChange grant = new CreateAcls(List.of(READ_ORDERS));
+        SecurityChange create = new CreateUser(by("admin"), user("bob", false));
+        apply(grantId, grant);
+        apply(createId, create);
+        apply(new DeleteAcls(List.of(READ_ORDERS)));
+
+        assertThat(apply(grantId, grant)).isEqualTo(UNCHANGED);
+        assertThat(apply(createId, create)).isEqualTo(UNCHANGED);
+        assertThat(metadata.security().acls()).isEmpty();
+    }
+
+    @Test
+    void onlyTheLatestChangeIdsAreKept() {
+        int changes = SecurityMetadata.RECENT_CHANGES_MAX + 1;
+        for (int i = 1; i <= changes; i++) {
+            apply(new UUID(0, i), connections("alice", i));
+        }
+
+        assertThat(metadata.security().recentChanges())
+                .hasSize(changes - 1)
+                .startsWith(new UUID(0, 2))
+                .endsWith(new UUID(0, changes));
+    }
+
+    @Test
+    void instanceStaysTheSameUntilItsContentChanges() {
+        apply(new CreateAcls(List.of(READ_ORDERS)));
+        SecurityMetadata before = metadata.security();
+
+        assertThat(apply(new CreateAcls(List.of(READ_ORDERS)))).isEqualTo(UNCHANGED);
+        assertThat(apply(new DeleteAcls(List.of(READ_ORDERS.prefixed())))).isEqualTo(UNCHANGED);
+        metadata = Samples.apply(metadata, Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
+        metadata = Samples.apply(metadata, new MetadataCommand.ClaimController(1, 1, "c"));
+
+        assertThat(metadata.security()).isSameAs(before);
+    }
+
+    private static AlterQuota connections(String name, int count) {
+        return new AlterQuota(
+                Principal.user(name), new Quota(OptionalLong.empty(), OptionalLong.empty(), OptionalInt.of(count)));
+    }
+
+    @Test
+    void quotaLimitsChangeSeparatelyAndAnEmptyQuotaIsRemoved() {
+        Principal alice = Principal.user("alice");
+        apply(connections("alice", 5));
+        apply(new AlterQuota(alice, new Quota(OptionalLong.of(7), OptionalLong.empty(), OptionalInt.empty())));
+        assertThat(metadata.security().quotas())
+                .containsEntry(alice, new Quota(OptionalLong.of(7), OptionalLong.empty(), OptionalInt.of(5)));
+
+        apply(new AlterQuota(alice, new Quota(OptionalLong.of(0), OptionalLong.empty(), OptionalInt.of(0))));
+        assertThat(metadata.security().quotas()).isEmpty();
+    }
+
+    @Test
+    void countsAreBounded() {
+        TreeMap<String, User> users = new TreeMap<>();
+        TreeSet<Acl> acls = new TreeSet<>();
+        TreeMap<Principal, Quota> quotas = new TreeMap<>();
+        User template = user("u", false);
+        for (int i = 0; i < SecurityMetadata.ENTRIES_MAX; i++) {
+            User user = new User("u" + i, false, template.credentials());
+            users.put(user.name(), user);
+            acls.add(Acl.allow(user.principal(), Operation.ALL, Resource.CLUSTER));
+            quotas.put(user.principal(), connections(user.name(), 1).limits());
+        }
+        metadata = metadata.withSecurity(new SecurityMetadata(users, acls, quotas, true));
+
+        assertRejected(new CreateUser(by("ops"), template), TOO_MANY_USERS);
+        assertRejected(new CreateAcls(List.of(READ_ORDERS)), TOO_MANY_ACLS);
+        assertRejected(connections("u", 1), TOO_MANY_QUOTAS);
+        assertThat(apply(connections("u1", 2))).isEqualTo(CHANGED);
+    }
+
+    @Test
+    void changesNeverPrintCredentials() {
+        assertThat(SecuritySamples.changes())
+                .allSatisfy(change -> assertThat(change + change.describe()).doesNotContain("AAAA", "salt"));
+    }
+}
