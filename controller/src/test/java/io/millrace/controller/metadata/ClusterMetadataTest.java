@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.Samples;
+import io.millrace.controller.SecuritySamples;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -89,6 +91,8 @@ class ClusterMetadataTest {
                 Stream.of(
                         settings(OptionalInt.of(2), Map.of("reassignment.max-per-broker", "3")),
                         new MetadataCommand.SetRebalancing(1, true),
+                        new MetadataCommand.ChangeSecurity(
+                                1, new UUID(0, 1), SecuritySamples.changes().get(0)),
                         new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
     }
 
