@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import javax.net.SocketFactory;
 
 /** A native protocol connection on a plain socket, as specified in {@code native.proto}. */
 final class RawNativeConnection implements AutoCloseable {
@@ -19,7 +20,11 @@ final class RawNativeConnection implements AutoCloseable {
 
     /** Connects without sending the handshake. */
     RawNativeConnection(TestBroker broker) throws IOException {
-        socket = new Socket(
+        this(broker, SocketFactory.getDefault());
+    }
+
+    RawNativeConnection(TestBroker broker, SocketFactory sockets) throws IOException {
+        socket = sockets.createSocket(
                 InetAddress.getLoopbackAddress(),
                 broker.settings().clientListener().address().port());
         in = new DataInputStream(socket.getInputStream());
@@ -36,11 +41,16 @@ final class RawNativeConnection implements AutoCloseable {
     }
 
     NativeHandshakeResponse handshake(String method, String clusterId) throws IOException {
+        return handshake(method, clusterId, "");
+    }
+
+    NativeHandshakeResponse handshake(String method, String clusterId, String authorization) throws IOException {
         out.writeBytes("MLRC");
         send(NativeHandshakeRequest.newBuilder()
                 .setVersion(1)
                 .setMethod(method)
                 .setClusterId(clusterId)
+                .setAuthorization(authorization)
                 .build());
         if (!new String(in.readNBytes(4), StandardCharsets.US_ASCII).equals("MLRC")) {
             throw new IOException("the broker did not respond with the magic");

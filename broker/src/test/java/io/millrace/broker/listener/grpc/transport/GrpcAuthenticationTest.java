@@ -12,6 +12,10 @@ import static io.millrace.broker.listener.grpc.transport.RawHttp2Client.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpResponse;
+import akka.http.scaladsl.model.ContentType;
+import akka.http.scaladsl.model.HttpEntity;
+import akka.http.scaladsl.model.HttpHeader;
+import akka.http.scaladsl.model.headers.RawHeader;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.millrace.broker.error.ApiError;
@@ -21,10 +25,12 @@ import io.millrace.broker.security.authentication.ManualAuthenticator;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import scala.jdk.javaapi.CollectionConverters;
 
 @Execution(ExecutionMode.SAME_THREAD)
 class GrpcAuthenticationTest {
@@ -132,18 +138,17 @@ class GrpcAuthenticationTest {
         assertThat(client.goAway()).isEqualTo(Http2Error.NO_ERROR);
     }
 
+    /** Uses the Scala model, because the Java one cannot end an entity with trailers. */
     private static void respond(Invocation invocation, Source<ByteString, ?> messages) {
-        var chunks = messages.map(bytes -> (akka.http.scaladsl.model.HttpEntity.ChunkStreamPart)
-                        akka.http.javadsl.model.HttpEntity.ChunkStreamPart.create(bytes))
-                .concat(Source.single((akka.http.scaladsl.model.HttpEntity.ChunkStreamPart)
-                        akka.http.javadsl.model.HttpEntity.ChunkStreamPart.LAST));
-        invocation
-                .response()
-                .complete(HttpResponse.create()
-                        .withEntity(new akka.http.scaladsl.model.HttpEntity.Chunked(
-                                (akka.http.scaladsl.model.ContentType) GrpcHeaders.AKKA_CONTENT_TYPE,
-                                chunks.<Object>mapMaterializedValue(value -> value)
-                                        .asScala())));
+        Source<HttpEntity.ChunkStreamPart, Object> chunks = messages.<HttpEntity.ChunkStreamPart>map(
+                        bytes -> new HttpEntity.Chunk(bytes, ""))
+                .concat(Source.single(new HttpEntity.LastChunk(
+                        "",
+                        scala.collection.immutable.List.from(
+                                CollectionConverters.asScala(List.<HttpHeader>of(new RawHeader("grpc-status", "0")))))))
+                .mapMaterializedValue(value -> value);
+        var entity = new HttpEntity.Chunked((ContentType) GrpcHeaders.AKKA_CONTENT_TYPE, chunks.asScala());
+        invocation.response().complete(HttpResponse.create().withEntity(entity));
     }
 
     private static Http2Headers as(String authorization, String path) {

@@ -1,0 +1,229 @@
+package io.millrace.broker;
+
+import static io.millrace.broker.TestBroker.basic;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.nimbusds.jose.JWSAlgorithm;
+import com.nimbusds.jose.JWSHeader;
+import com.nimbusds.jose.crypto.ECDSASigner;
+import com.nimbusds.jose.jwk.Curve;
+import com.nimbusds.jose.jwk.ECKey;
+import com.nimbusds.jose.jwk.JWKSet;
+import com.nimbusds.jose.jwk.gen.ECKeyGenerator;
+import com.nimbusds.jwt.JWTClaimsSet;
+import com.nimbusds.jwt.SignedJWT;
+import io.grpc.Status;
+import io.grpc.StatusRuntimeException;
+import io.grpc.stub.StreamObserver;
+import io.millrace.protocol.security.CertifiedKey;
+import io.millrace.protocol.v1.CreateUserRequest;
+import io.millrace.protocol.v1.DeleteUserRequest;
+import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.GetIdentityRequest;
+import io.millrace.protocol.v1.GetIdentityResponse;
+import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.ProduceStreamRequest;
+import io.millrace.protocol.v1.ProduceStreamResponse;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import java.io.IOException;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Authentication in a real broker, over gRPC, the native protocol and HTTP. */
+@Tag("slow")
+@Timeout(120)
+class AuthenticationTest {
+    private static final String PASSWORD = "correct:pässword";
+
+    private static TestBroker broker;
+    private static ECKey issuerKey;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        issuerKey = new ECKeyGenerator(Curve.P_256).generate();
+        Path keys = Files.writeString(directory.resolve("jwks.json"), new JWKSet(issuerKey).toString());
+        broker = TestBroker.startSecure(
+                directory,
+                Map.of(
+                        "millrace.security.oauth.jwks-url", keys.toUri().toString(),
+                        "millrace.security.oauth.issuer", "issuer",
+                        "millrace.security.oauth.audience", "millrace"));
+    }
+
+    @AfterAll
+    static void stop() {
+        broker.close();
+    }
+
+    @Test
+    void eachMechanismWorksOverAllProtocols() throws Exception {
+        createUser("alice");
+        Optional<CertifiedKey> certificate = Optional.of(broker.issueClient("carol"));
+
+        assertAccepted(Optional.of(basic("alice", PASSWORD)), certificate, "User:alice", "password");
+        assertAccepted(Optional.of(bearer("tom")), Optional.empty(), "User:tom", "token");
+        assertAccepted(Optional.empty(), certificate, "User:carol", "certificate");
+    }
+
+    @Test
+    void invalidCredentialsAreRejectedAndNeverFallBackToTheCertificate() throws Exception {
+        Optional<CertifiedKey> certificate = Optional.of(broker.issueClient("carol"));
+
+        assertRejected(Optional.empty(), Optional.empty());
+        for (String header : List.of(basic(TestBroker.ADMIN, "wrong"), "Basic !", "Bearer x", "Digest x")) {
+            assertRejected(Optional.of(header), certificate);
+        }
+        assertThat(broker.http("GET", "/metrics").body())
+                .containsPattern("millrace_authentication_failures_total\\{mechanism=\"password\"} [1-9]");
+    }
+
+    @Test
+    void onlyTheProbesAreOpen() throws Exception {
+        for (String path : List.of("/ready", "/alive")) {
+            assertThat(anonymousStatus(path)).as(path).isEqualTo(200);
+        }
+        for (String path : List.of("/metrics", "/cluster/members", "/bootstrap/status", "/ready/../metrics", "/x")) {
+            assertThat(anonymousStatus(path)).as(path).isEqualTo(401);
+        }
+    }
+
+    @Test
+    void webPageCannotUseTheCredentialsOfItsVisitor() throws Exception {
+        HttpRequest.Builder request = HttpRequest.newBuilder(broker.httpUri("/api/v1/actions/create-user"))
+                .header("Authorization", basic(TestBroker.ADMIN, TestBroker.ADMIN_PASSWORD))
+                .POST(HttpRequest.BodyPublishers.ofString("{\"name\":\"web\",\"password\":\"long enough\"}"));
+
+        assertThat(status(request.copy().header("Content-Type", "text/plain"))).isEqualTo(415);
+        request.header("Content-Type", "application/json");
+        assertThat(status(request.copy().header("Origin", "https://evil.example")))
+                .isEqualTo(403);
+        assertThat(status(request)).isEqualTo(200);
+    }
+
+    @Test
+    void deletingAUserEndsItsOpenStreams() throws Exception {
+        createUser("dave");
+        Optional<String> dave = Optional.of(basic("dave", PASSWORD));
+        CompletableFuture<Void> responded = new CompletableFuture<>();
+        CompletableFuture<Status> ended = new CompletableFuture<>();
+        var stream = MessageServiceGrpc.newStub(broker.newChannel(dave, Optional.empty()))
+                .produceStream(new StreamObserver<>() {
+                    @Override
+                    public void onNext(ProduceStreamResponse response) {
+                        responded.complete(null);
+                    }
+
+                    @Override
+                    public void onError(Throwable cause) {
+                        ended.complete(Status.fromThrowable(cause));
+                    }
+
+                    @Override
+                    public void onCompleted() {
+                        ended.complete(Status.OK);
+                    }
+                });
+        ProduceStreamRequest request = ProduceStreamRequest.getDefaultInstance();
+        stream.onNext(request);
+        responded.get();
+        try (RawNativeConnection connection = connect(Optional.empty())) {
+            assertThat(connection.handshake("ProduceStream", "", dave.get()).hasError())
+                    .isFalse();
+
+            SecurityServiceGrpc.newBlockingStub(broker.channel())
+                    .deleteUser(DeleteUserRequest.newBuilder().setName("dave").build());
+
+            stream.onNext(request);
+            assertThat(ended.get().getDescription()).contains("the session has expired");
+            assertThat(connection.awaitClose()).isTrue();
+        }
+        assertThat(broker.http("GET", "/api/v1/identity", dave, Optional.empty())
+                        .statusCode())
+                .isEqualTo(401);
+    }
+
+    private static void assertAccepted(
+            Optional<String> authorization, Optional<CertifiedKey> certificate, String principal, String mechanism)
+            throws Exception {
+        GetIdentityResponse identity = identity(authorization, certificate);
+        assertThat(identity.getPrincipal()).isEqualTo(principal);
+        assertThat(identity.getMechanism()).isEqualTo(mechanism);
+        assertThat(broker.http("GET", "/api/v1/identity", authorization, certificate)
+                        .body())
+                .contains(principal, mechanism);
+        assertThat(nativeError(authorization, certificate)).isEmpty();
+    }
+
+    private static void assertRejected(Optional<String> authorization, Optional<CertifiedKey> certificate)
+            throws Exception {
+        assertThatThrownBy(() -> identity(authorization, certificate))
+                .isInstanceOf(StatusRuntimeException.class)
+                .hasMessageStartingWith("UNAUTHENTICATED");
+        HttpResponse<String> response = broker.http("GET", "/api/v1/identity", authorization, certificate);
+        assertThat(response.statusCode()).isEqualTo(401);
+        assertThat(response.headers().allValues("WWW-Authenticate")).anyMatch(value -> value.startsWith("Basic "));
+        assertThat(nativeError(authorization, certificate)).contains(ErrorReason.NOT_AUTHENTICATED);
+    }
+
+    private static GetIdentityResponse identity(Optional<String> authorization, Optional<CertifiedKey> certificate) {
+        return SecurityServiceGrpc.newBlockingStub(broker.newChannel(authorization, certificate))
+                .getIdentity(GetIdentityRequest.getDefaultInstance());
+    }
+
+    private static Optional<ErrorReason> nativeError(Optional<String> authorization, Optional<CertifiedKey> certificate)
+            throws IOException {
+        try (RawNativeConnection connection = connect(certificate)) {
+            var response = connection.handshake("FetchStream", "", authorization.orElse(""));
+            return response.hasError() ? Optional.of(response.getError().getReason()) : Optional.empty();
+        }
+    }
+
+    private static RawNativeConnection connect(Optional<CertifiedKey> certificate) throws IOException {
+        return new RawNativeConnection(broker, broker.sslContext(certificate).getSocketFactory());
+    }
+
+    private static int anonymousStatus(String path) throws Exception {
+        return broker.http("GET", path, Optional.empty(), Optional.empty()).statusCode();
+    }
+
+    private static int status(HttpRequest.Builder request) throws Exception {
+        return broker.httpClient(Optional.empty())
+                .send(request.build(), HttpResponse.BodyHandlers.discarding())
+                .statusCode();
+    }
+
+    private static void createUser(String name) {
+        SecurityServiceGrpc.newBlockingStub(broker.channel())
+                .createUser(CreateUserRequest.newBuilder()
+                        .setName(name)
+                        .setPassword(PASSWORD)
+                        .build());
+    }
+
+    private static String bearer(String name) throws Exception {
+        SignedJWT jwt = new SignedJWT(
+                new JWSHeader(JWSAlgorithm.ES256),
+                new JWTClaimsSet.Builder()
+                        .issuer("issuer")
+                        .audience("millrace")
+                        .subject(name)
+                        .claim("exp", Instant.now().getEpochSecond() + 3_600)
+                        .build());
+        jwt.sign(new ECDSASigner(issuerKey));
+        return "Bearer " + jwt.serialize();
+    }
+}
