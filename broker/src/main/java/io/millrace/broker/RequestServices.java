@@ -36,6 +36,7 @@ import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.protocol.Version;
 import java.time.Clock;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -177,6 +178,8 @@ final class RequestServices {
 
     private HealthService startHealthChecks(InspectionService inspection) {
         context.spawn(ClockMonitor.create(settings.brokerId(), shared.clocks()), "clock-watch");
+        TlsMonitoring tls = new TlsMonitoring(settings, resources.tls());
+        tls.register(resources.metrics().tls());
         HealthMonitor.Sources sources = new HealthMonitor.Sources(
                 settings.brokerId(),
                 resources.readiness(),
@@ -189,6 +192,7 @@ final class RequestServices {
                 shared.diskReport(),
                 FileDescriptors::ofProcess,
                 resources.connections().limits()::reached,
+                () -> tls.findings(Instant.now()),
                 shared.clocks());
         return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
     }

@@ -209,6 +209,7 @@ class HostileEnvironmentTest {
                         millrace.cluster { host = "::1", seeds = [], seeds-dns = "six.test:%d" }
                         millrace.client.host = "[::1]"
                         millrace.http { host = "::", advertised-host = "::1" }
+                        millrace.security.allow-insecure = true
                         akka.io.dns.async-dns.nameservers = "%s"
                         """
                                         .formatted(httpPort, dns.address()))) {

@@ -62,6 +62,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
             DiskReport disk,
             Supplier<FileDescriptors> files,
             Supplier<List<String>> connectionLimitsReached,
+            Supplier<List<Finding>> tlsFindings,
             ClusterClock clocks) {}
 
     private final Sources sources;
@@ -172,8 +173,9 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
                 sources.files().get(),
                 sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));
-        HealthReport report =
-                history.report(sources.brokerId(), clock.instant(), result.findings(), result.statistics());
+        List<Finding> findings = new ArrayList<>(result.findings());
+        findings.addAll(sources.tlsFindings().get());
+        HealthReport report = history.report(sources.brokerId(), clock.instant(), findings, result.statistics());
         health.update(report);
         if (byTimer) {
             byTimer = false;

@@ -74,7 +74,19 @@ public enum Problem {
     CONNECTION_LIMIT_REACHED(
             Severity.WARNING,
             "The port rejects new connections until others close. Find the clients that hold them (the broker's"
-                    + " log names a rejected one), or raise ulimit -n and restart the broker.");
+                    + " log names a rejected one), or raise ulimit -n and restart the broker."),
+    CERTIFICATE_EXPIRED(
+            Severity.CRITICAL,
+            "Replace the files of millrace.security.tls.certificate and key. The broker reloads them without a"
+                    + " restart. Until then, clients and other brokers cannot open new connections."),
+    CERTIFICATE_EXPIRING(
+            Severity.WARNING,
+            "Renew the certificate, or remove an authority that is no longer used. The broker reloads the files"
+                    + " without a restart."),
+    TLS_RELOAD_FAILED(
+            Severity.WARNING,
+            "Correct the files of millrace.security.tls. The broker keeps using the previous ones, but it could"
+                    + " not restart with these.");
 
     /** The severity of a problem. */
     public enum Severity {

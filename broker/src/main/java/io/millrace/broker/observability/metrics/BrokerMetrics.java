@@ -58,6 +58,10 @@ public final class BrokerMetrics implements AutoCloseable {
         return replicas;
     }
 
+    public TlsMeters tls() {
+        return new TlsMeters(registry);
+    }
+
     public ClientPortMeters clientPort() {
         return clientPort;
     }

@@ -1118,6 +1118,9 @@ components:
             - DISK_LOW
             - FILE_DESCRIPTORS_LOW
             - CONNECTION_LIMIT_REACHED
+            - CERTIFICATE_EXPIRED
+            - CERTIFICATE_EXPIRING
+            - TLS_RELOAD_FAILED
             - CLOCK_SKEW
         severity: {enum: [WARNING, CRITICAL]}
         count: {$ref: "#/components/schemas/Count"}

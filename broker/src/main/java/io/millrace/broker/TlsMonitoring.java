@@ -1,0 +1,54 @@
+package io.millrace.broker;
+
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.SecuritySettings;
+import io.millrace.broker.observability.health.Finding;
+import io.millrace.broker.observability.health.Problem;
+import io.millrace.broker.observability.metrics.TlsMeters;
+import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.broker.security.tls.BrokerTls.CertificateFile;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/** The health problems and metrics of the broker's TLS files. Thread-safe. */
+record TlsMonitoring(BrokerSettings settings, Optional<BrokerTls> tls) {
+    void register(TlsMeters meters) {
+        for (CertificateFile file : CertificateFile.values()) {
+            meters.registerExpiry(
+                    file.name().toLowerCase(Locale.ROOT),
+                    () -> tls.map(
+                            source -> source.firstToExpire(file).getNotAfter().toInstant()));
+        }
+        meters.registerReloadFailure(() -> tls.flatMap(BrokerTls::reloadFailure).isPresent());
+    }
+
+    List<Finding> findings(Instant now) {
+        if (tls.isEmpty()) {
+            return List.of();
+        }
+        SecuritySettings.Tls files = settings.security().tls().orElseThrow();
+        String broker = "broker " + settings.brokerId();
+        List<Finding> findings = new ArrayList<>();
+        tls.get().reloadFailure().ifPresent(why -> findings.add(new Finding(Problem.TLS_RELOAD_FAILED, broker, why)));
+        for (CertificateFile file : CertificateFile.values()) {
+            X509Certificate certificate = tls.get().firstToExpire(file);
+            Instant expiry = certificate.getNotAfter().toInstant();
+            boolean isConfigured =
+                    file != CertificateFile.CLIENT_CA || files.clientCa().isPresent();
+            if (isConfigured && now.plus(files.expiryWarning()).isAfter(expiry)) {
+                boolean expired = now.isAfter(expiry);
+                // An expired authority may only be left over from a rotation.
+                boolean isCritical = expired && file == CertificateFile.CERTIFICATE;
+                findings.add(new Finding(
+                        isCritical ? Problem.CERTIFICATE_EXPIRED : Problem.CERTIFICATE_EXPIRING,
+                        "tls." + file.name().toLowerCase(Locale.ROOT).replace('_', '-') + " of " + broker,
+                        certificate.getSubjectX500Principal() + (expired ? " expired at " : " expires at ") + expiry));
+            }
+        }
+        return findings;
+    }
+}
