@@ -16,7 +16,6 @@ import io.millrace.broker.observability.health.MemoryLimit;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.logging.AuditOutput;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
-import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
@@ -96,11 +95,6 @@ public final class Broker implements AutoCloseable {
      *     would expose a broker without security
      */
     public static Broker start(BrokerSettings settings) {
-        return start(settings, Authorizer.ALLOW_ALL);
-    }
-
-    /** Like {@link #start(BrokerSettings)}, with an authorizer for all requests on the client and HTTP ports. */
-    public static Broker start(BrokerSettings settings, Authorizer authorizer) {
         long startedNanos = System.nanoTime();
         LOG.info(
                 "Millrace {} broker {} of cluster '{}': clients {}, HTTP {}://{}, brokers {}, security {}, data {}",
@@ -143,15 +137,7 @@ public final class Broker implements AutoCloseable {
             }
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(new BrokerResources(
-                            settings,
-                            directory,
-                            listeners,
-                            bootstrap,
-                            readiness,
-                            management,
-                            metrics,
-                            audit,
-                            authorizer)),
+                            settings, directory, listeners, bootstrap, readiness, management, metrics, audit)),
                     settings.cluster().name(),
                     setup);
             long systemNanos = System.nanoTime();

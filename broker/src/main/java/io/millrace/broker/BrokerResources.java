@@ -23,8 +23,7 @@ record BrokerResources(
         Readiness readiness,
         ManagementBackend management,
         BrokerMetrics metrics,
-        AuditLog audit,
-        Authorizer authorizer) {
+        AuditLog audit) {
 
     /** Returns the source of TLS engines, or empty if security is off. */
     Optional<BrokerTls> tls() {
@@ -36,7 +35,7 @@ record BrokerResources(
         return settings.security().enabled()
                 ? new AclAuthorizer(
                         settings.security().superUsers(), () -> metadata.get().security())
-                : authorizer;
+                : Authorizer.ALLOW_ALL;
     }
 
     /** Returns the cluster id. It is empty only before the broker has joined, when it exchanges nothing with peers. */

@@ -1,118 +1,127 @@
 package io.millrace.broker;
 
-import static io.millrace.broker.SingleBrokerTestBase.errorOf;
-import static io.millrace.broker.SingleBrokerTestBase.failure;
-import static io.millrace.broker.SingleBrokerTestBase.fetch;
-import static io.millrace.broker.SingleBrokerTestBase.records;
-import static io.millrace.broker.SingleBrokerTestBase.value;
+import static io.millrace.protocol.security.Operation.ALL;
+import static io.millrace.protocol.security.Operation.ALTER_CONFIGS;
+import static io.millrace.protocol.security.Operation.DESCRIBE;
+import static io.millrace.protocol.security.Operation.READ;
+import static io.millrace.protocol.security.Operation.WRITE;
+import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.Descriptors.MethodDescriptor;
-import com.google.protobuf.DynamicMessage;
-import com.google.protobuf.Message;
-import com.google.protobuf.TextFormat;
-import io.grpc.CallOptions;
-import io.grpc.ClientCall;
-import io.grpc.StatusRuntimeException;
-import io.grpc.protobuf.ProtoUtils;
-import io.grpc.stub.ClientCalls;
-import io.grpc.stub.StreamObserver;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.broker.listener.http.RegisteredEndpoints;
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.CertifiedKey;
+import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
-import io.millrace.protocol.v1.AdminServiceGrpc;
-import io.millrace.protocol.v1.ClusterServiceGrpc;
-import io.millrace.protocol.v1.CommitOffsetsRequest;
-import io.millrace.protocol.v1.ConsumeRequest;
-import io.millrace.protocol.v1.ConsumeResponse;
-import io.millrace.protocol.v1.ConsumeSubscription;
-import io.millrace.protocol.v1.CreateTopicRequest;
-import io.millrace.protocol.v1.ErrorReason;
-import io.millrace.protocol.v1.FetchOffsetsRequest;
-import io.millrace.protocol.v1.FetchRequest;
-import io.millrace.protocol.v1.FetchResponse;
-import io.millrace.protocol.v1.GetMetadataRequest;
-import io.millrace.protocol.v1.GroupServiceGrpc;
-import io.millrace.protocol.v1.GroupSummary;
-import io.millrace.protocol.v1.HeartbeatRequest;
-import io.millrace.protocol.v1.ListGroupsRequest;
-import io.millrace.protocol.v1.ListTopicsRequest;
-import io.millrace.protocol.v1.MessageServiceGrpc;
-import io.millrace.protocol.v1.ProduceRequest;
-import io.millrace.protocol.v1.SubscribeRequest;
-import io.millrace.protocol.v1.SubscribeResponse;
-import io.millrace.protocol.v1.Topic;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.DeleteAclsRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Iterator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Named;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Tests that every gRPC method and every HTTP endpoint asks the authorizer, against a real broker. */
+/** Tests every request against a secure broker, with the rights that {@code permissions.md} documents. */
 @Tag("slow")
 class AuthorizationTest {
-    /** The requests for methods whose empty request names no resource. */
-    private static final Map<String, String> REQUESTS = Map.of(
-            "GetMetadata", "topics: ['', '']",
-            "Subscribe", "partitions {}");
+    private static final Principal ALICE = Principal.user("alice");
+    private static final String PASSWORD = "a-secret-password";
+    private static final String DENIED = "NOT_AUTHORIZED";
+    private static final String PRODUCE = "{'topic':'$T','records':{'records':[{'value':'Zmlyc3Q='}]}}";
+    private static final String COMMIT = "{'group':'$G','offsets':[{'topic':'$T'}]}";
+    private static final String ACLS = "{'acls':[{'principal':'User:$U','operation':'READ','resourceType':'CLUSTER'}]}";
 
-    /** These are never denied. They omit what the caller may not see. */
-    private static final Set<String> LISTINGS =
-            Set.of("ListTopics", "ListGroups", "GET /api/v1/topics", "GET /api/v1/groups");
+    /** The bodies, by the first RPC of a row or by the request. $T, $G and $U are a topic, a group and a user. */
+    private static final Map<String, String> BODIES = Map.ofEntries(
+            entry("Produce", PRODUCE),
+            entry("ProduceStream", "{'request':" + PRODUCE + "}"),
+            entry("Fetch", "{'topic':'$T'}"),
+            entry("FetchStream", "{'request':{'topic':'$T'}}"),
+            entry("Subscribe", "{'partitions':[{'topic':'$T'}]}"),
+            entry("ListOffsets", "{'topic':'$T'}"),
+            entry("Consume", "{'subscribe':{'group':'$G','topics':['$T']}}"),
+            entry("Heartbeat", "{'group':'$G','memberId':'m','subscription':{'topics':['$T']}}"),
+            entry("CommitOffsets", COMMIT),
+            entry("LeaveGroup", "{'group':'$G','memberId':'m'}"),
+            entry("FetchOffsets", "{'group':'$G','partitions':[{'topic':'$T'}]}"),
+            entry("DescribeGroup", "{'group':'$G'}"),
+            entry("DeleteGroup", "{'group':'$G'}"),
+            entry("ResetOffsets", "{'group':'$G','partitions':[{'topic':'$T'}],'earliest':true}"),
+            entry("CreateTopic", "{'name':'$T','partitions':1,'replicationFactor':1}"),
+            entry("AlterTopic", "{'name':'$T','partitions':2,'settings':{'retention.ms':'3600000'}}"),
+            entry("DeleteTopic", "{'name':'$T'}"),
+            entry("GetMetadata", "{'topics':['$T']}"),
+            entry("DescribeTopic", "{'name':'$T'}"),
+            entry("TransferLeader", "{'topic':'$T','brokerId':9}"),
+            entry("ReassignPartitions", "{'topic':{'topic':'$T','replicationFactor':1}}"),
+            entry("DrainBroker", "{'brokerId':9}"),
+            entry("UndrainBroker", "{'brokerId':1}"),
+            entry("UnregisterBroker", "{'brokerId':9}"),
+            entry("AddVoter", "{'brokerId':1}"),
+            entry("RemoveVoter", "{'brokerId':9}"),
+            entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),
+            entry("POST /api/v1/loggers", "{'logger':'ROOT','level':'INFO'}"),
+            entry("CreateUser", "{'name':'$U','password':'" + PASSWORD + "'}"),
+            entry("AlterUser", "{'name':'$U','password':'" + PASSWORD + "2'}"),
+            entry("DeleteUser", "{'name':'$U'}"),
+            entry("CreateAcls", ACLS),
+            entry("DeleteAcls", ACLS),
+            entry("CheckAcl", "{'principal':'User:$U','operation':'READ','resourceType':'CLUSTER'}"),
+            entry("AlterQuota", "{'principal':'User:$U','connections':5}"));
 
-    /** These reveal nothing about the cluster. */
-    private static final Set<String> OPEN = Set.of("GET /alive", "GET /ready", "GET /api/v1/openapi.yaml");
-
-    private static final List<String> CHECKS = new CopyOnWriteArrayList<>();
-    private static final HttpClient HTTP = HttpClient.newHttpClient();
-    private static volatile Predicate<String> allowed = check -> true;
+    /** The errors of the authorized requests that cannot succeed with one broker. */
+    private static final Map<String, String> ERRORS = Map.of(
+            "TransferLeader", "UNKNOWN_BROKER",
+            "DrainBroker", "UNKNOWN_BROKER",
+            "UnregisterBroker", "UNKNOWN_BROKER",
+            "RemoveVoter", "UNKNOWN_BROKER");
 
     private static TestBroker broker;
-    private static MessageServiceGrpc.MessageServiceBlockingStub messages;
-    private static AdminServiceGrpc.AdminServiceBlockingStub admin;
-    private static GroupServiceGrpc.GroupServiceBlockingStub groups;
+    private static Map<String, PermissionsTable.Row> table;
+    private static Path auditFile;
+    private static AnyRequestClient admin;
+    private static AnyRequestClient alice;
+    private static AnyRequestClient anonymous;
+    private static List<AclBinding> granted = List.of();
+    private static int tests;
+
+    private String topic = "public";
+    private String group = "";
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        broker = TestBroker.start(directory, Map.of(), (principal, client, operation, resource) -> {
-            String check = (operation + " " + resource.type() + " " + resource.name()).strip();
-            if (!resource.name().equals("g")) { // A Consume stream may still be leaving when the next test starts.
-                CHECKS.add(check);
-            }
-            return principal.equals(Principal.ANONYMOUS)
-                    && client.getAddress().isLoopbackAddress()
-                    && allowed.test(check);
-        });
-        messages = MessageServiceGrpc.newBlockingStub(broker.channel());
-        admin = AdminServiceGrpc.newBlockingStub(broker.channel());
-        groups = GroupServiceGrpc.newBlockingStub(broker.channel());
+        table = PermissionsTable.read();
+        auditFile = directory.resolve("audit.log");
+        broker = TestBroker.startSecure(directory, Map.of("millrace.security.audit-file", auditFile.toString()));
+        admin = client(TestBroker.ADMIN, TestBroker.ADMIN_PASSWORD);
+        alice = client("alice", PASSWORD);
+        anonymous = new AnyRequestClient(broker, Optional.empty(), Optional.empty());
+        prepare("CreateUser", body("CreateUser").replace("$U", "alice"));
         for (String name : List.of("public", "secret")) {
-            admin.createTopic(CreateTopicRequest.newBuilder()
-                    .setName(name)
-                    .setPartitions(1)
-                    .setReplicationFactor(1)
-                    .build());
-            messages.produce(records(name, 0, value("first")));
-            groups.commitOffsets(commit(name, name));
+            prepare("CreateTopic", body("CreateTopic").replace("$T", name));
+            prepare("Produce", PRODUCE.replace("$T", name));
+            prepare("CommitOffsets", COMMIT.replace("$G", "mixed").replace("$T", name));
         }
-        groups.commitOffsets(commit("mixed", "public", "secret"));
     }
 
     @AfterAll
@@ -120,240 +129,382 @@ class AuthorizationTest {
         broker.close();
     }
 
-    private static CommitOffsetsRequest commit(String group, String... topics) {
-        CommitOffsetsRequest.Builder request = CommitOffsetsRequest.newBuilder().setGroup(group);
-        Stream.of(topics)
-                .forEach(topic -> request.addOffsetsBuilder().setTopic(topic).setOffset(1));
-        return request.build();
+    @BeforeEach
+    void reset() {
+        group = "group-" + ++tests + "-";
+        grant();
     }
 
-    private static void allow(Predicate<String> checks) {
-        allowed = checks;
-        CHECKS.clear();
-    }
-
-    private static void denySecrets() {
-        allow(check -> !check.contains("secret"));
-    }
-
-    static Stream<Named<MethodDescriptor>> grpcMethods() {
+    /** All requests that the broker serves. Those of libraries have no descriptor or route table of ours. */
+    static Stream<String> requests() {
         return Stream.of(
-                        ProduceRequest.getDescriptor(),
-                        CreateTopicRequest.getDescriptor(),
-                        HeartbeatRequest.getDescriptor(),
-                        GetMetadataRequest.getDescriptor())
-                .flatMap(type -> type.getFile().getServices().stream())
-                .flatMap(service -> service.getMethods().stream())
-                .filter(method -> !LISTINGS.contains(method.getName()) && !OPEN.contains(method.getName()))
-                .filter(method -> !method.getName().equals("Consume")) // has its own test
-                .map(method -> Named.of(method.getName(), method));
-    }
-
-    /** Most of these requests are invalid, so a denial shows that authorization comes before validation. */
-    @ParameterizedTest
-    @MethodSource("grpcMethods")
-    void everyGrpcMethodAsksOnceBeforeValidating(MethodDescriptor method) throws Exception {
-        DynamicMessage.Builder request = DynamicMessage.newBuilder(method.getInputType());
-        TextFormat.merge(REQUESTS.getOrDefault(method.getName(), ""), request);
-        ClientCall<Message, Message> call = broker.channel()
-                .newCall(
-                        io.grpc.MethodDescriptor.<Message, Message>newBuilder(
-                                        ProtoUtils.marshaller(request.getDefaultInstanceForType()),
-                                        ProtoUtils.marshaller(
-                                                DynamicMessage.getDefaultInstance(method.getOutputType())))
-                                .setType(io.grpc.MethodDescriptor.MethodType.SERVER_STREAMING)
-                                .setFullMethodName(method.getService().getFullName() + "/" + method.getName())
-                                .build(),
-                        CallOptions.DEFAULT);
-        allow(check -> false);
-
-        List<String> outcomes = new ArrayList<>();
-        try {
-            ClientCalls.blockingServerStreamingCall(call, request.build())
-                    .forEachRemaining(response -> outcomes.add(response.toString()));
-        } catch (StatusRuntimeException e) {
-            outcomes.add(errorOf(e).reason().name());
-        }
-
-        assertThat(outcomes).singleElement().asString().contains("NOT_AUTHORIZED");
-        assertThat(CHECKS).hasSize(1);
-    }
-
-    /** The stream is built from the group and fetch operations, so its first check is that of the join. */
-    @Test
-    void consumeStreamFailsIfTheJoinIsDenied() {
-        CompletableFuture<String> outcome = new CompletableFuture<>();
-        allow(check -> false);
-
-        GroupServiceGrpc.newStub(broker.channel())
-                .consume(new StreamObserver<>() {
-                    @Override
-                    public void onNext(ConsumeResponse response) {
-                        outcome.complete(response.toString());
-                    }
-
-                    @Override
-                    public void onError(Throwable thrown) {
-                        outcome.complete(thrown.getMessage());
-                    }
-
-                    @Override
-                    public void onCompleted() {
-                        outcome.complete("completed");
-                    }
-                })
-                .onNext(ConsumeRequest.newBuilder()
-                        .setSubscribe(
-                                ConsumeSubscription.newBuilder().setGroup("g").addTopics("public"))
-                        .build());
-
-        assertThat(outcome.join()).startsWith("PERMISSION_DENIED").contains("READ", "GROUP 'g'");
-    }
-
-    static Stream<String> httpEndpoints() {
-        return Stream.concat(
-                        RegisteredEndpoints.of(broker.broker().system()).stream(),
-                        Stream.of("GET /cluster/members", "POST /bootstrap/status"))
-                .filter(endpoint -> !LISTINGS.contains(endpoint) && !OPEN.contains(endpoint))
+                        AnyRequestClient.RPCS.keySet(),
+                        RegisteredEndpoints.of(broker.broker().system()),
+                        List.of(
+                                "native ProduceStream",
+                                "native FetchStream",
+                                "grpc.health.v1.Health/Check",
+                                "grpc.health.v1.Health/Watch",
+                                "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+                                "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+                                "GET /cluster/members",
+                                "POST /bootstrap/status",
+                                "POST /bootstrap/support"))
+                .flatMap(names -> names.stream())
                 .sorted();
     }
 
-    @ParameterizedTest
-    @MethodSource("httpEndpoints")
-    void everyHttpEndpointAsksOnceBeforeValidating(String endpoint) throws Exception {
-        allow(check -> false);
-
-        HttpResponse<String> response = http(endpoint.replaceAll("\\{\\w+}", "7"));
-
-        assertThat(response.statusCode()).isEqualTo(403);
-        assertThat(response.body()).contains("NOT_AUTHORIZED");
-        assertThat(CHECKS).hasSize(1);
+    @Test
+    void tableListsExactlyTheRequestsOfTheBroker() {
+        assertThat(table.keySet())
+                .containsExactlyInAnyOrderElementsOf(requests().toList());
     }
 
     @ParameterizedTest
-    @MethodSource("httpEndpoints")
-    void everyHttpEndpointRejectsAForeignOrigin(String endpoint) throws Exception {
-        allow(check -> true);
+    @MethodSource("requests")
+    void requestNeedsExactlyTheDocumentedRights(String name) throws Exception {
+        PermissionsTable.Row row = Objects.requireNonNull(table.get(name), name + " has no row in permissions.md");
+        String rpc = name.contains(" /") && !row.rpcs().isEmpty() ? row.rpcs().get(0) : name.replace("native ", "");
+        prepareFor(rpc, row);
+        String request =
+                name.replace("{topic}", topic).replace("{group}", group).replace("{partition}", "0");
+        String json = fill(body(rpc));
 
-        HttpResponse<String> response = http(endpoint.replaceAll("\\{\\w+}", "7"), "Origin", "http://evil.example");
+        String unauthenticated = reason(anonymous.send(request, json));
+        if (row.requires().equals("no authentication")) {
+            assertThat(unauthenticated).isEmpty();
+            return;
+        }
+        assertThat(unauthenticated).contains("AUTHENTICAT");
+        if (row.requires().equals("a broker certificate")) {
+            assertOnlyBrokersMaySend(request);
+            return;
+        }
+        assertThat(row.rights().isEmpty()).isEqualTo(row.requires().equals("any user"));
+        long changesBefore = audit("change", ALICE).size();
+        List<Acl> rights = row.rights().stream()
+                .map(right -> allow(right.operation(), resource(right.type())))
+                .toList();
+        for (Acl right : rights) {
+            Resource resource = resource(right.resourceType());
+            // The DENY rule shows that the request checks this operation, and not one that the right implies.
+            for (List<Acl> insufficient : new LinkedHashSet<>(List.of(
+                    List.<Acl>of(),
+                    rights.stream().filter(other -> !other.equals(right)).toList(),
+                    Stream.concat(rights.stream(), Stream.of(Acl.deny(ALICE, right.operation(), resource)))
+                            .toList()))) {
+                grant(insufficient.toArray(Acl[]::new));
+                String response = alice.send(request, json);
+                assertThat(reason(response)).as("with %s", insufficient).isEqualTo(row.omits() ? "" : DENIED);
+                if (row.omits()) {
+                    assertThat(response).doesNotContain(resource.name());
+                }
+            }
+        }
 
-        assertThat(response.statusCode()).isEqualTo(403);
-        assertThat(response.body()).contains("ORIGIN_NOT_ALLOWED");
-        assertThat(CHECKS).isEmpty();
+        grant(rights.toArray(Acl[]::new));
+        String response = alice.send(request, json);
+
+        String error = ERRORS.getOrDefault(rpc, "");
+        assertThat(reason(response)).as(response).isEqualTo(error);
+        assertThat(response).doesNotContain(PASSWORD);
+        if (row.omits()) {
+            assertThat(response).contains(rights.get(0).resourceName());
+        }
+        assertThat(audit("change", ALICE).stream().skip(changesBefore))
+                .map(line -> line.path("action").asText() + " "
+                        + line.path("outcome").asText() + " "
+                        + line.path("error").asText())
+                .containsExactlyElementsOf(
+                        row
+                                .auditAction()
+                                .map(action -> action + (error.isEmpty() ? " success " : " failure " + error))
+                                .stream()
+                                .toList());
+        assertThat(Files.readString(auditFile)).doesNotContain(PASSWORD, TestBroker.ADMIN_PASSWORD, "SCRAM-SHA");
     }
 
-    private static HttpResponse<String> http(String endpoint, String... header) throws Exception {
-        String[] parts = endpoint.split(" ", 2);
-        HttpRequest.Builder request = HttpRequest.newBuilder(
-                URI.create("http://" + broker.settings().http().address() + parts[1]));
-        if (parts[0].equals("POST")) {
-            request.header("Content-Type", "application/json").POST(HttpRequest.BodyPublishers.ofString("{}"));
+    private void prepareFor(String rpc, PermissionsTable.Row row) throws Exception {
+        if (List.of("CreateTopic", "AlterTopic", "DeleteTopic").contains(rpc)) {
+            topic = "topic-" + tests;
         }
-        if (header.length > 0) {
-            request.headers(header);
+        if (List.of("AlterTopic", "DeleteTopic").contains(rpc)) {
+            prepare("CreateTopic", fill(body("CreateTopic")));
+        } else if (List.of("AlterUser", "DeleteUser").contains(rpc)) {
+            prepare("CreateUser", fill(body("CreateUser")));
+        } else if (row.requires().contains("group")) {
+            prepare("CommitOffsets", fill(COMMIT));
         }
-        return HTTP.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    }
+
+    private static void assertOnlyBrokersMaySend(String request) throws Exception {
+        grant(allow(ALL, Resource.CLUSTER));
+        var tls = broker.settings().security().tls().orElseThrow();
+        var peer = new AnyRequestClient(
+                broker, Optional.empty(), Optional.of(CertifiedKey.read(tls.certificate(), tls.key())));
+
+        assertThat(reason(alice.send(request, "null"))).isEqualTo(DENIED);
+        assertThat(reason(admin.send(request, "null"))).isEqualTo(DENIED);
+        assertThat(peer.send(request, "null")).contains("The request is null");
+        assertThat(reason(peer.send("Fetch", "{'topic':'public'}"))).isEqualTo(DENIED);
+    }
+
+    /** Most empty requests are invalid, so a denial shows that authorization comes first. */
+    @Test
+    void authorizationComesBeforeValidation() throws Exception {
+        Map<String, String> naming = Map.of(
+                "GetMetadata", "{'topics':['']}",
+                "Subscribe", "{'partitions':[{}]}",
+                "Consume", "{'subscribe':{}}",
+                "CheckAcl", "{'principal':'?'}",
+                "POST /api/v1/actions/check-acl", "{'principal':'?'}",
+                "POST /api/v1/actions/create-user", "not JSON",
+                "POST /api/v1/loggers", "not JSON");
+        for (var row : table.entrySet()) {
+            if (!row.getValue().rights().isEmpty() && !row.getValue().omits()) {
+                String response =
+                        alice.send(row.getKey().replaceAll("\\{\\w+}", "7"), naming.getOrDefault(row.getKey(), "{}"));
+                assertThat(reason(response)).as(row.getKey()).isEqualTo(DENIED);
+            }
+        }
     }
 
     @Test
-    void allowedRequestsAreCheckedOnce() {
-        allow(check -> true);
-
-        messages.produce(records("public", 0, value("more")));
-        messages.fetch(fetch("public", 0, 0).build());
-        groups.commitOffsets(commit("public", "public"));
-
-        assertThat(CHECKS)
-                .containsExactly("WRITE TOPIC public", "READ TOPIC public", "READ GROUP public", "READ TOPIC public");
+    void everyProtectedHttpEndpointRejectsAForeignOrigin() throws Exception {
+        for (String endpoint : requests()
+                .filter(name -> name.matches("\\w+ /(?!ready|alive).*"))
+                .toList()) {
+            assertThat(admin.sendHttp(endpoint.replaceAll("\\{\\w+}", "7"), "{}", "Origin", "http://evil.example"))
+                    .as(endpoint)
+                    .contains("ORIGIN_NOT_ALLOWED");
+        }
     }
 
     @Test
     void listingsOmitWhatTheCallerMayNotDescribe() throws Exception {
-        denySecrets();
+        grant(
+                allow(DESCRIBE, Resource.topic("public")),
+                allow(DESCRIBE, Resource.group("mixed")),
+                allow(DESCRIBE, Resource.CLUSTER));
 
-        assertThat(admin.listTopics(ListTopicsRequest.getDefaultInstance()).getTopicsList())
-                .extracting(Topic::getName)
-                .containsExactly("public");
-        assertThat(ClusterServiceGrpc.newBlockingStub(broker.channel())
-                        .getMetadata(GetMetadataRequest.getDefaultInstance())
-                        .getTopicsList())
-                .extracting(Topic::getName)
-                .containsExactly("public");
-        assertThat(groups.listGroups(ListGroupsRequest.getDefaultInstance()).getGroupsList())
-                .extracting(GroupSummary::getGroup)
-                .containsExactly("mixed", "public");
-        assertThat(groups.fetchOffsets(FetchOffsetsRequest.newBuilder()
-                                .setGroup("mixed")
-                                .build())
-                        .toString())
+        assertThat(alice.send("GetMetadata", "{}")).contains("public").doesNotContain("secret");
+        assertThat(alice.send("FetchOffsets", "{'group':'mixed'}"))
                 .contains("public")
                 .doesNotContain("secret");
-        assertThat(http("GET /api/v1/topics").body()).contains("public").doesNotContain("secret");
-        assertThat(http("GET /api/v1/groups").body()).contains("public").doesNotContain("secret");
-        assertThat(http("GET /api/v1/groups/mixed").body())
-                .contains("NOT_AUTHORIZED")
+        assertThat(alice.send("GET /api/v1/groups/mixed", "")).contains(DENIED).doesNotContain("secret");
+        assertThat(admin.send("GET /metrics", "")).contains("topic=\"secret\"");
+        assertThat(alice.send("GET /metrics", "")).contains("topic=\"public\"").doesNotContain("secret");
+        assertThat(alice.send("GET /api/v1/controller", "")).doesNotContain("secret", "topic-", "user-");
+    }
+
+    @Test
+    void configurationShowsNoCredentials() throws Exception {
+        assertThat(List.of(admin.send("GET /api/v1/configuration", ""), admin.send("DescribeBrokerConfig", "{}")))
+                .allSatisfy(shown -> assertThat(shown).contains("initial-users").doesNotContain("SCRAM-SHA"));
+    }
+
+    @Test
+    void denialIsAuditedAndDoesNotRevealWhetherATopicExists() throws Exception {
+        // Its own principal, because the denials of other tests exhaust alice's allowance in the audit log.
+        var bob = new AnyRequestClient(broker, Optional.empty(), Optional.of(broker.issueClient("bob")));
+
+        String existing = bob.send("Fetch", "{'topic':'secret'}");
+        String missing = bob.send("Fetch", "{'topic':'secret2'}");
+        bob.send("ListTopics", "{}");
+
+        assertThat(missing.replace("secret2", "secret")).isEqualTo(existing).contains(DENIED);
+        assertThat(audit("authorization", Principal.user("bob")))
+                .map(line -> line.path("operation").asText() + " "
+                        + line.path("resource").asText())
+                .containsExactly("READ secret", "READ secret2");
+        assertThat(admin.send("GET /metrics", "")).containsPattern("millrace_authorization_denials_total [1-9]");
+    }
+
+    @Test
+    void dryRunIsNotAudited() throws Exception {
+        int before = audit("change", Principal.user(TestBroker.ADMIN)).size();
+
+        prepare("RebalanceReplicas", "{'dryRun':true}");
+        prepare("ResetOffsets", "{'group':'mixed','latest':true,'dryRun':true}");
+
+        assertThat(audit("change", Principal.user(TestBroker.ADMIN))).hasSize(before);
+    }
+
+    @Test
+    void levelOfTheAuditLogCannotBeChanged() throws Exception {
+        assertThat(admin.send("POST /api/v1/loggers", "{'logger':'millrace.audit','level':'OFF'}"))
+                .contains("cannot be changed");
+    }
+
+    @Test
+    void internalTopicsRequireClusterRights() throws Exception {
+        grant(allow(ALL, Resource.topic("*")));
+        assertThat(reason(alice.send("Fetch", "{'topic':'__groups'}"))).isEqualTo(DENIED);
+        assertThat(alice.send("ListTopics", "{'includeInternal':true}"))
+                .contains("secret")
+                .doesNotContain("__groups");
+
+        grant(allow(READ, Resource.CLUSTER));
+        assertThat(reason(alice.send("Fetch", "{'topic':'__groups'}"))).isEmpty();
+    }
+
+    @Test
+    void impliedRightsSuffice() throws Exception {
+        grant(allow(WRITE, Resource.topic("public")), allow(ALTER_CONFIGS, Resource.topic("secret")));
+
+        assertThat(reason(alice.send("InitProducer", "{}"))).isEmpty();
+        assertThat(reason(alice.send("GetMetadata", "{'topics':['public']}"))).isEmpty();
+        assertThat(reason(alice.send("AlterTopic", "{'name':'secret','settings':{'retention.ms':'3600000'}}")))
+                .isEmpty();
+    }
+
+    @Test
+    void denialOfOneTopicLeavesTheRestOfTheRequestIntact() throws Exception {
+        grant(allow(READ, Resource.topic("public")), allow(READ, Resource.group("mixed")));
+        String both = "[{'topic':'public'},{'topic':'secret'}]}";
+
+        String fetched = alice.send("Fetch", "{'partitions':" + both);
+        String committed = alice.send("CommitOffsets", "{'group':'mixed','offsets':" + both);
+
+        int secret = fetched.indexOf("secret");
+        assertThat(fetched.substring(0, secret)).contains("first").doesNotContain(DENIED);
+        assertThat(fetched.substring(secret)).contains(DENIED).doesNotContain("first");
+        assertThat(committed).containsOnlyOnce(DENIED).containsSubsequence("secret", DENIED);
+    }
+
+    @Test
+    void patternMatchesOnlyReadableTopicsAndFollowsTheRules() throws Exception {
+        grant(allow(READ, Resource.group(group)), allow(READ, Resource.topic("public")));
+        String member = fill("{'group':'$G','memberId':'m',");
+
+        assertThat(alice.send("Heartbeat", member + "'subscription':{'pattern':'public|secret'}}"))
+                .contains("member_epoch: 1", "public")
                 .doesNotContain("secret");
+        grant(allow(READ, Resource.group(group)), allow(READ, Resource.topic("*")));
+
+        assertThat(alice.send("Heartbeat", member + "'memberEpoch':1,'maxWaitMillis':10000}"))
+                .contains("secret");
     }
 
     @Test
-    void denialDoesNotRevealWhetherATopicExists() {
-        denySecrets();
+    void recordsThatArriveAfterARevocationAreNotDelivered() throws Exception {
+        topic = "revoked";
+        prepare("CreateTopic", fill(body("CreateTopic")));
+        grant(allow(READ, Resource.topic(topic)));
+        try (var subscription = alice.open("Subscribe", fill(body("Subscribe")));
+                var single = alice.open("Fetch", fill("{'topic':'$T','maxWaitMillis':30000}"));
+                var multiple = alice.open("Fetch", fill("{'partitions':[{'topic':'$T'}],'maxWaitMillis':30000}"))) {
+            assertThat(reason(subscription.next())).isEmpty();
+            assertThat(reason(alice.send("Fetch", fill(body("Fetch"))))).isEmpty(); // lets the long polls start
 
-        String existing =
-                failure(() -> messages.fetch(fetch("secret", 0, 0).build())).toString();
-        String missing =
-                failure(() -> messages.fetch(fetch("secret2", 0, 0).build())).toString();
+            grant();
+            prepare("Produce", fill(PRODUCE));
 
-        assertThat(missing.replace("secret2", "secret")).isEqualTo(existing).contains("NOT_AUTHORIZED");
+            assertThat(List.of(subscription.next(), single.next(), multiple.next()))
+                    .allSatisfy(
+                            response -> assertThat(response).contains(DENIED).doesNotContain("first"));
+        }
     }
 
+    /** The streams share one test, because each waits for the end of a long poll. */
     @Test
-    void internalTopicsRequireClusterRights() {
-        allow(check -> !check.contains("CLUSTER"));
+    void idleStreamsEndAndLeaveTheirGroupWhenARightOrTheUserIsRemoved() throws Exception {
+        topic = "idle";
+        prepare("CreateTopic", fill(body("CreateTopic")));
+        prepare("CreateUser", "{'name':'carol','password':'" + PASSWORD + "','superUser':true}");
+        AnyRequestClient carol = client("carol", PASSWORD);
+        grant(allow(READ, Resource.topic(topic)), allow(READ, Resource.group(group)));
+        String consume = fill("{'subscribe':{'group':'$G','topics':['$T'],'sessionTimeoutMillis':600000}}");
+        try (var revoked = alice.open("Consume", consume);
+                var deleted = carol.open("Consume", consume);
+                var subscription = carol.open("Subscribe", fill(body("Subscribe")))) {
+            assertThat(reason(revoked.next() + deleted.next() + subscription.next()))
+                    .isEmpty();
 
-        assertThat(failure(() -> messages.fetch(fetch("__groups", 0, 0).build()))
-                        .reason())
-                .isEqualTo(ErrorReason.NOT_AUTHORIZED);
-        assertThat(admin.listTopics(ListTopicsRequest.newBuilder()
-                                .setIncludeInternal(true)
-                                .build())
-                        .getTopicsList())
-                .extracting(Topic::getName)
-                .containsExactly("public", "secret");
+            grant();
+            prepare("DeleteUser", "{'name':'carol'}");
+
+            assertThat(firstError(revoked)).isEqualTo(DENIED);
+            assertThat(firstError(deleted)).isEqualTo("SESSION_EXPIRED");
+            assertThat(firstError(subscription)).isEqualTo("SESSION_EXPIRED");
+            long deadline = System.nanoTime() + 60_000_000_000L;
+            while (admin.send("DescribeGroup", fill(body("DescribeGroup"))).contains("member_id")) {
+                assertThat(System.nanoTime() - deadline)
+                        .as("the members have not left")
+                        .isNegative();
+            }
+        }
     }
 
-    @Test
-    void denialOfOneTopicLeavesTheRestOfTheRequestIntact() {
-        FetchRequest.Builder fetch = FetchRequest.newBuilder();
-        Stream.of("public", "secret")
-                .forEach(topic -> fetch.addPartitionsBuilder().setTopic(topic));
-        denySecrets();
-
-        FetchResponse fetched = messages.fetch(fetch.build());
-
-        assertThat(fetched.getPartitions(0).getError().getReason()).isNotEqualTo(ErrorReason.NOT_AUTHORIZED);
-        assertThat(fetched.getPartitions(1).getError().getReason()).isEqualTo(ErrorReason.NOT_AUTHORIZED);
-        assertThat(fetched.getPartitions(1).getRecordsList()).isEmpty();
-        assertThat(groups.commitOffsets(commit("mixed", "public", "secret")).getResultsList())
-                .extracting(result -> result.getError().getReason())
-                .containsExactly(ErrorReason.ERROR_REASON_UNSPECIFIED, ErrorReason.NOT_AUTHORIZED);
+    private static String firstError(AnyRequestClient.Call call) throws InterruptedException {
+        String error = "";
+        while (error.isEmpty()) {
+            error = reason(call.next());
+        }
+        return error;
     }
 
-    @Test
-    void subscriptionEndsWhenAccessIsRevoked() {
-        allow(check -> true);
-        SubscribeRequest.Builder request = SubscribeRequest.newBuilder();
-        request.addPartitionsBuilder().setTopic("secret");
-        Iterator<SubscribeResponse> stream =
-                messages.withDeadlineAfter(1, TimeUnit.MINUTES).subscribe(request.build());
-        assertThat(stream.next().getEnded()).isFalse();
+    /** Returns the reason of the first error in a response, or an empty string. */
+    private static String reason(String response) {
+        return Pattern.compile("reason: ([A-Z_0-9]+)")
+                .matcher(response)
+                .results()
+                .map(found -> found.group(1))
+                .findFirst()
+                .orElse("");
+    }
 
-        allow(check -> !check.startsWith("READ"));
-        messages.produce(records("secret", 0, value("ends the read in progress")));
+    private static AnyRequestClient client(String user, String password) {
+        return new AnyRequestClient(broker, Optional.of(TestBroker.basic(user, password)), Optional.empty());
+    }
 
-        List<SubscribeResponse> rest = new ArrayList<>();
-        stream.forEachRemaining(rest::add);
-        assertThat(rest.get(rest.size() - 1).getFetched().getError().getReason())
-                .isEqualTo(ErrorReason.NOT_AUTHORIZED);
+    private static void prepare(String request, String json) throws Exception {
+        String response = admin.send(request, json);
+        assertThat(reason(response)).as(response).isEmpty();
+    }
+
+    private static String body(String request) {
+        return BODIES.getOrDefault(request, "{}");
+    }
+
+    private String fill(String json) {
+        return json.replace("$T", topic).replace("$G", group).replace("$U", "user-" + tests);
+    }
+
+    private Resource resource(Resource.Type type) {
+        return type == Resource.Type.CLUSTER
+                ? Resource.CLUSTER
+                : new Resource(type, type == Resource.Type.TOPIC ? topic : group);
+    }
+
+    private static Acl allow(Operation operation, Resource resource) {
+        return Acl.allow(ALICE, operation, resource);
+    }
+
+    /** Replaces alice's rules. A rule that she keeps is never absent. */
+    private static void grant(Acl... rules) {
+        var security = SecurityServiceGrpc.newBlockingStub(broker.channel());
+        List<AclBinding> next = Stream.of(rules).map(AclConversions::toProto).toList();
+        List<AclBinding> removed =
+                granted.stream().filter(rule -> !next.contains(rule)).toList();
+        if (!granted.containsAll(next)) {
+            security.createAcls(CreateAclsRequest.newBuilder().addAllAcls(next).build());
+        }
+        if (!removed.isEmpty()) {
+            security.deleteAcls(
+                    DeleteAclsRequest.newBuilder().addAllAcls(removed).build());
+        }
+        granted = next;
+    }
+
+    private static List<JsonNode> audit(String event, Principal principal) throws IOException {
+        List<JsonNode> found = new ArrayList<>();
+        ObjectMapper json = new ObjectMapper();
+        for (String line : Files.readAllLines(auditFile)) {
+            if (line.contains("\"event\":\"" + event + "\",\"principal\":\"" + principal + "\"")) {
+                found.add(json.readTree(line));
+            }
+        }
+        return found;
     }
 }

@@ -10,7 +10,6 @@ import io.grpc.stub.MetadataUtils;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.SettingsLoader;
-import io.millrace.broker.security.Authorizer;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
 import io.millrace.protocol.security.SecurityDirectory;
@@ -135,12 +134,8 @@ final class TestBroker implements AutoCloseable {
     }
 
     static TestBroker start(Path directory, Map<String, String> overrides) throws Exception {
-        return start(directory, overrides, Authorizer.ALLOW_ALL);
-    }
-
-    static TestBroker start(Path directory, Map<String, String> overrides, Authorizer authorizer) throws Exception {
         BrokerSettings settings = settings(directory, overrides);
-        TestBroker started = new TestBroker(Broker.start(settings, authorizer), settings);
+        TestBroker started = new TestBroker(Broker.start(settings), settings);
         started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
         return started;
     }

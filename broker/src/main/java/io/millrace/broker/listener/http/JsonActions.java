@@ -4,8 +4,11 @@ import com.google.protobuf.Message;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.group.GroupApi;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.security.SecurityApi;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
@@ -44,35 +47,69 @@ final class JsonActions {
 
     private final Map<String, Action> actions = new TreeMap<>();
 
-    private JsonActions() {}
+    private final AccessControl access;
+
+    private JsonActions(AccessControl access) {
+        this.access = access;
+    }
 
     static JsonActions create(Apis apis) {
         AdminApi admin = apis.admin();
         GroupApi groups = apis.groups();
         SecurityApi security = apis.security();
-        JsonActions actions = new JsonActions();
+        JsonActions actions = new JsonActions(apis.access());
         actions.add("create-topic", CreateTopicRequest.getDefaultInstance(), admin::createTopic);
         actions.add("alter-topic", AlterTopicRequest.getDefaultInstance(), admin::alterTopic);
         actions.add("delete-topic", DeleteTopicRequest.getDefaultInstance(), admin::deleteTopic);
-        actions.add("transfer-leader", TransferLeaderRequest.getDefaultInstance(), admin::transferLeader);
-        actions.add("rebalance-leaders", RebalanceLeadersRequest.getDefaultInstance(), admin::rebalanceLeaders);
-        actions.add("reassign-partitions", ReassignPartitionsRequest.getDefaultInstance(), admin::reassignPartitions);
-        actions.add("rebalance-replicas", RebalanceReplicasRequest.getDefaultInstance(), admin::rebalanceReplicas);
-        actions.add("drain-broker", DrainBrokerRequest.getDefaultInstance(), admin::drainBroker);
-        actions.add("undrain-broker", UndrainBrokerRequest.getDefaultInstance(), admin::undrainBroker);
-        actions.add("unregister-broker", UnregisterBrokerRequest.getDefaultInstance(), admin::unregisterBroker);
-        actions.add("add-voter", ChangeVoterRequest.getDefaultInstance(), admin::addVoter);
-        actions.add("remove-voter", ChangeVoterRequest.getDefaultInstance(), admin::removeVoter);
-        actions.add("alter-broker-config", AlterBrokerConfigRequest.getDefaultInstance(), admin::alterBrokerConfig);
+        actions.addForCluster(
+                "transfer-leader", Operation.ALTER, TransferLeaderRequest.getDefaultInstance(), admin::transferLeader);
+        actions.addForCluster(
+                "rebalance-leaders",
+                Operation.ALTER,
+                RebalanceLeadersRequest.getDefaultInstance(),
+                admin::rebalanceLeaders);
+        actions.addForCluster(
+                "reassign-partitions",
+                Operation.ALTER,
+                ReassignPartitionsRequest.getDefaultInstance(),
+                admin::reassignPartitions);
+        actions.addForCluster(
+                "rebalance-replicas",
+                Operation.ALTER,
+                RebalanceReplicasRequest.getDefaultInstance(),
+                admin::rebalanceReplicas);
+        actions.addForCluster(
+                "drain-broker", Operation.ALTER, DrainBrokerRequest.getDefaultInstance(), admin::drainBroker);
+        actions.addForCluster(
+                "undrain-broker", Operation.ALTER, UndrainBrokerRequest.getDefaultInstance(), admin::undrainBroker);
+        actions.addForCluster(
+                "unregister-broker",
+                Operation.ALTER,
+                UnregisterBrokerRequest.getDefaultInstance(),
+                admin::unregisterBroker);
+        actions.addForCluster("add-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), admin::addVoter);
+        actions.addForCluster(
+                "remove-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), admin::removeVoter);
+        actions.addForCluster(
+                "alter-broker-config",
+                Operation.ALTER_CONFIGS,
+                AlterBrokerConfigRequest.getDefaultInstance(),
+                admin::alterBrokerConfig);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
-        actions.add("create-user", CreateUserRequest.getDefaultInstance(), security::createUser);
-        actions.add("alter-user", AlterUserRequest.getDefaultInstance(), security::alterUser);
-        actions.add("delete-user", DeleteUserRequest.getDefaultInstance(), security::deleteUser);
-        actions.add("create-acls", CreateAclsRequest.getDefaultInstance(), security::createAcls);
-        actions.add("delete-acls", DeleteAclsRequest.getDefaultInstance(), security::deleteAcls);
+        actions.addForCluster(
+                "create-user", Operation.ALTER, CreateUserRequest.getDefaultInstance(), security::createUser);
+        actions.addForCluster(
+                "alter-user", Operation.ALTER, AlterUserRequest.getDefaultInstance(), security::alterUser);
+        actions.addForCluster(
+                "delete-user", Operation.ALTER, DeleteUserRequest.getDefaultInstance(), security::deleteUser);
+        actions.addForCluster(
+                "create-acls", Operation.ALTER, CreateAclsRequest.getDefaultInstance(), security::createAcls);
+        actions.addForCluster(
+                "delete-acls", Operation.ALTER, DeleteAclsRequest.getDefaultInstance(), security::deleteAcls);
         actions.add("check-acl", CheckAclRequest.getDefaultInstance(), security::checkAcl);
-        actions.add("alter-quota", AlterQuotaRequest.getDefaultInstance(), security::alterQuota);
+        actions.addForCluster(
+                "alter-quota", Operation.ALTER_CONFIGS, AlterQuotaRequest.getDefaultInstance(), security::alterQuota);
         return actions;
     }
 
@@ -95,6 +132,19 @@ final class JsonActions {
         return action.perform(json, caller).thenApply(ProtoJson::fields);
     }
 
+    /** Adds an action on the cluster. The body is parsed only for a caller that has the right. */
+    private <Q extends Message> void addForCluster(
+            String name,
+            Operation required,
+            Q empty,
+            BiFunction<Q, RequestContext, ? extends CompletionStage<? extends Message>> call) {
+        actions.put(name, (json, caller) -> {
+            access.require(caller, required, Resource.CLUSTER);
+            return call.apply(ProtoJson.parse(empty, json), caller);
+        });
+    }
+
+    /** Adds an action whose body names the resource, so that it must be parsed before the operation authorizes it. */
     private <Q extends Message> void add(
             String name, Q empty, BiFunction<Q, RequestContext, ? extends CompletionStage<? extends Message>> call) {
         actions.put(name, (json, caller) -> call.apply(ProtoJson.parse(empty, json), caller));

@@ -39,6 +39,9 @@ class ReassignmentConversionsTest {
                                         "orders", TOPIC, 0, List.of(1, 3), ReassignmentCause.REQUESTED))))
                 .next();
 
+        assertThat(ReassignmentConversions.reassignments(moving, new LeaderView(), topic -> false)
+                        .getReassignmentsList())
+                .isEmpty();
         assertThat(ReassignmentConversions.reassignments(moving, new LeaderView(), topic -> true)
                         .getReassignmentsList())
                 .extracting(Reassignment::getBlockedReason)
