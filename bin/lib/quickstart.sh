@@ -13,6 +13,7 @@ status               Show the running brokers.
 stop                 Stop the brokers. The data is kept for the next start.
 
   --brokers N            1 to $BROKERS_MAX; default: as many as the data directory has, or 3. A larger N grows the cluster
+  --secure               use TLS, authentication and ACLs, with the files in DIR/security. The data then stays secure
   --file FILE            the file to produce; default: Millrace's README.md
   --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data
   --base-port N          client ports N, N+1, ...; default: 9092      (\$MILLRACE_QUICKSTART_BASE_PORT)
@@ -41,6 +42,7 @@ config_file() { echo "$(broker_dir "$1")/broker.conf"; }
 pid_file() { echo "$(broker_dir "$1")/broker.pid"; }
 log_file() { echo "$(broker_dir "$1")/broker.log"; }
 console_file() { echo "$(broker_dir "$1")/console.log"; }
+security_dir() { echo "$data_dir/security"; }
 
 # The number of brokers that the data directory was last started with; 0 if it is new.
 existing_brokers() {
@@ -71,6 +73,33 @@ bootstrap() {
   local id list=""
   for id in $BROKER_IDS; do list="$list,127.0.0.1:$(client_port "$id")"; done
   echo "${list#,}"
+}
+
+# --- Security ----------------------------------------------------------------------------------------------------------
+
+# Whether the data directory has been started with --secure. The configuration shows that even if the keys were deleted.
+is_secure() {
+  [ -d "$(security_dir)" ] || grep -qs '^include .*security\.conf' "$data_dir"/broker-*/broker.conf
+}
+
+# Creates the certificates of all brokers at once, so that the cluster can grow. An interrupted attempt leaves no
+# security directory.
+create_security_files() {
+  [ ! -d "$(security_dir)" ] || return 0
+  ! is_secure || die "$(security_dir) is missing; restore it, or start again with another --data-dir"
+  [ "$(running_count)" -eq 0 ] ||
+    die "the cluster is running without security; first run 'millrace quickstart stop --data-dir $data_dir'"
+  local new="$data_dir/security.new"
+  echo "creating a CA, certificates and the user 'admin' in $(security_dir)"
+  rm -rf "$new"
+  cli security init "$new" --brokers "$BROKERS_MAX" --days 3000 --no-context >/dev/null
+  cli security issue-client "$new" admin --days 3000 >/dev/null
+  mv "$new" "$(security_dir)"
+}
+
+# Exports the admin's credentials in variables with the given prefix. They hold paths, not secrets.
+export_credentials() {
+  export "$1_TLS_CA=$(security_dir)/ca.pem" "$1_USER=admin" "$1_PASSWORD_FILE=$(security_dir)/admin.password"
 }
 
 # --- Processes ---------------------------------------------------------------------------------------------------------
@@ -139,11 +168,13 @@ quoted() {
 }
 
 write_config() {
-  local id="$1" other seeds=""
+  local id="$1" other seeds="" include=""
+  [ -z "$secure" ] || include="
+include required(file($(quoted "$(security_dir)/broker-$id/security.conf")))"
   for other in $BROKER_IDS; do seeds="$seeds, \"127.0.0.1:$(http_port "$other")\""; done
   mkdir -p "$(broker_dir "$id")"
   cat >"$(config_file "$id")" <<EOF
-# 'millrace quickstart' overwrites this file at each start. Edit a copy.
+# 'millrace quickstart' overwrites this file at each start. Edit a copy.$include
 millrace {
   broker-id = $id
   data-dir = $(quoted "$(broker_dir "$id")/data")
@@ -168,7 +199,7 @@ create_archives() {
   [ "$(running_count)" -eq 0 ] || return 0
   if [ "$BROKER_ARCHIVE" -nt "$BROKER_JAR" ] && [ "$CLI_ARCHIVE" -nt "$CLI_JAR" ]; then return 0; fi
   { mkdir -p "$ARCHIVE_DIR" && [ -w "$ARCHIVE_DIR" ]; } 2>/dev/null || return 0
-  local dir pid waited=0
+  local dir pid waited=0 secure=""
   dir="$(mktemp -d)"
   cat >"$dir/broker.conf" <<EOF
 millrace {
@@ -231,7 +262,7 @@ wait_until_ready() {
     pid="$(running_pid "$id" || cat "$(pid_file "$id")")"
     arguments+=(--broker "$id,127.0.0.1:$(http_port "$id"),$pid")
   done
-  cli wait-ready --timeout "$ready_timeout" "${arguments[@]}" && return 0
+  wait_ready --timeout "$ready_timeout" "${arguments[@]}" && return 0
   for id in $BROKER_IDS; do
     local log
     log="$(log_file "$id")"
@@ -261,9 +292,17 @@ await_exit() {
 
 # --- The client --------------------------------------------------------------------------------------------------------
 
-cli() {
+# Runs the client against this quickstart. The user's own variables are meant for another cluster.
+cli() (
+  unset MILLRACE_TLS MILLRACE_TLS_{CA,CERT,KEY} MILLRACE_USER MILLRACE_{PASSWORD,TOKEN}{,_FILE}
+  [ -z "$secure" ] || export_credentials MILLRACE
   cli_command "$1"
-  MILLRACE_BOOTSTRAP="$(bootstrap)" "${CLI[@]}" "$@"
+  MILLRACE_BOOTSTRAP="$(bootstrap)" exec "${CLI[@]}" "$@"
+)
+
+wait_ready() {
+  if [ -n "$secure" ]; then set -- --tls-ca "$(security_dir)/ca.pem" "$@"; fi
+  cli wait-ready "$@"
 }
 
 # The client addresses of the running brokers in a data directory. Empty if none is running.
@@ -361,6 +400,7 @@ quickstart_start() {
   mkdir -p "$data_dir" || die "cannot create $data_dir; choose another directory with --data-dir"
   # Use the canonical path, because 'stop' finds the processes by it.
   data_dir="$(cd "$data_dir" && pwd -P)"
+  [ -z "$secure" ] || create_security_files
   if [ "$running" -eq "$brokers" ]; then
     echo "already running, with data in $data_dir"
   else
@@ -405,17 +445,28 @@ has_current_context() {
 }
 
 print_next_steps() {
-  local id option="" where="" millrace
+  local id option="" where="" millrace keys
   millrace="$(printf %q "$0")"
+  keys="$(printf %q "$(security_dir)")"
   if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || has_current_context || [ "$(default_quickstart)" != "$data_dir" ]; then
     option=" --bootstrap-server $(bootstrap)"
+    [ -z "$secure" ] || option="$option --tls-ca $keys/ca.pem --user admin --password-file $keys/admin.password"
   fi
   [ "$data_dir" = "$STATE_DIR/data" ] || where=" --data-dir $(printf %q "$data_dir")"
   echo
   echo "HTTP, on each broker:"
   for id in $BROKER_IDS; do
-    echo "  http://127.0.0.1:$(http_port "$id")/ready   /cluster/members   /api/v1/brokers   /api/v1/topics"
+    echo "  http${secure:+s}://127.0.0.1:$(http_port "$id")/ready   /cluster/members   /api/v1/brokers   /api/v1/topics"
   done
+  [ -z "$secure" ] || cat <<EOF
+
+As the super user 'admin', whose password is in $keys/admin.password:
+  $millrace whoami$option
+  curl --cacert $keys/ca.pem --cert $keys/client-admin/cert.pem --key $keys/client-admin/key.pem \\
+    https://127.0.0.1:$(http_port 1)/api/v1/topics
+  grpcurl -cacert $keys/ca.pem -cert $keys/client-admin/cert.pem -key $keys/client-admin/key.pem \\
+    127.0.0.1:$(client_port 1) millrace.v1.SecurityService/GetIdentity
+EOF
   # A write waits for the new leader. Until the election, 'describe' would still show the killed broker.
   local describe="$millrace topic describe $TOPIC$option" write="echo hello | $millrace produce $TOPIC$option"
   local third="$millrace quickstart --brokers 3$where      # grows it into a fault-tolerant cluster"
@@ -467,7 +518,7 @@ quickstart_status() {
       echo "broker $id: not running"
     fi
   done
-  cli wait-ready --once "${arguments[@]}" && [ "$(running_count)" -eq "$brokers" ]
+  wait_ready --once "${arguments[@]}" && [ "$(running_count)" -eq "$brokers" ]
 }
 
 # Reads a port from a broker's configuration, which may differ from the current options.
@@ -491,6 +542,7 @@ quickstart() {
   file="$MILLRACE_HOME/README.md"
   ready_timeout=120s
   brokers=""
+  secure=""
   case "${1:-}" in
     start | stop | status)
       action="$1"
@@ -503,6 +555,11 @@ quickstart() {
       -h | --help)
         quickstart_usage
         return 0
+        ;;
+      --secure)
+        secure=yes
+        shift
+        continue
         ;;
       --*=*)
         shift
@@ -531,6 +588,7 @@ quickstart() {
     shift 2
   done
   if [ -d "$data_dir" ]; then data_dir="$(cd "$data_dir" && pwd -P)"; fi
+  if is_secure; then secure=yes; elif [ "$action" != start ]; then secure=""; fi
   existing="$(existing_brokers)"
   base_port="${base_port:-$(previous_base_port client 9092)}"
   http_base_port="${http_base_port:-$(previous_base_port http 9192)}"

@@ -11,6 +11,11 @@ import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.ProduceCommand;
+import io.millrace.cli.security.AclCommands;
+import io.millrace.cli.security.QuotaCommands;
+import io.millrace.cli.security.SecurityCommands;
+import io.millrace.cli.security.UserCommands;
+import io.millrace.cli.security.WhoAmICommand;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ErrorFormatter;
@@ -97,6 +102,11 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(new ConsumeCommand(console))
                 .addSubcommand(ClusterCommand.commandLine(console))
                 .addSubcommand(new BenchCommand(console))
+                .addSubcommand(SecurityCommands.commandLine(console))
+                .addSubcommand(UserCommands.commandLine(console))
+                .addSubcommand(AclCommands.commandLine(console))
+                .addSubcommand(QuotaCommands.commandLine(console))
+                .addSubcommand(new WhoAmICommand(console))
                 .addSubcommand(ContextCommands.commandLine(console))
                 .addSubcommand(new CompletionCommand(console))
                 .addSubcommand(new WaitReadyCommand(console))

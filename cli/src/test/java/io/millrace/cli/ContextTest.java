@@ -41,16 +41,17 @@ class ContextTest {
         assertThat(run(0, "context list"))
                 .isEqualTo(
                         """
-                        CONTEXT  CURRENT  BOOTSTRAP SERVERS
-                        dev      -        c:3
-                        prod.eu  yes      a:1,[::1]:2
+                        CONTEXT  CURRENT  BOOTSTRAP SERVERS  SECURITY
+                        dev      -        c:3                -
+                        prod.eu  yes      a:1,[::1]:2        -
                         """);
         // bin/lib/quickstart.sh looks for this line.
         assertThat(file()).content().contains("\ncurrent=prod.eu\n");
 
         assertThat(run(0, "context remove prod.eu")).contains("no context is current");
         assertThat(run(0, "context list --json"))
-                .isEqualTo("{\"contexts\":[{\"name\":\"dev\",\"current\":false,\"bootstrapServers\":\"c:3\"}]}\n");
+                .isEqualTo(
+                        "{\"contexts\":[{\"name\":\"dev\",\"current\":false,\"bootstrapServers\":\"c:3\",\"tls\":false}]}\n");
         assertThat(directory.resolve("millrace")).isDirectoryNotContaining("glob:**.tmp");
     }
 

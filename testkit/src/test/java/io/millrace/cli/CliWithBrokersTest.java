@@ -195,6 +195,8 @@ class CliWithBrokersTest {
                 "cluster status",
                 "cluster voters list",
                 "context list",
+                "whoami",
+                "quota list",
                 "broker list",
                 "broker config describe",
                 "broker config describe --broker 1",
@@ -202,6 +204,8 @@ class CliWithBrokersTest {
                 "bench json --read",
                 "bench json --rate 10 --warm-up 1ms --duration 100ms");
         assertThat(commandsWithJsonOption(MillraceCli.commandLine(Console.ofProcess())))
+                // CliWithSecurityTest checks these, because they require security.
+                .filteredOn(name -> !name.matches("millrace (user list|acl list|acl check)"))
                 .allMatch(name -> commands.stream().anyMatch(command -> ("millrace " + command).startsWith(name)));
         JsonNode paths =
                 new YAMLMapper().readTree(get(1, "/api/v1/openapi.yaml")).path("paths");

@@ -10,7 +10,6 @@ import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
 import io.millrace.protocol.ByteSize;
-import java.io.File;
 import java.io.IOException;
 import java.net.URL;
 import java.nio.file.Files;
@@ -79,30 +78,7 @@ public final class SettingsLoader {
             Optional<Path> file, Map<String, String> environment, Map<String, String> overrides) {
         SettingsLoader loader = new SettingsLoader();
         Config merged = loader.merge(file, environment, overrides);
-        return SettingsReader.read(resolveTlsFiles(merged), loader.problems);
-    }
-
-    /**
-     * Resolves the relative names of TLS files against the configuration file that contains them, which may be an
-     * included one. A directory from {@code millrace security init} therefore works wherever it is mounted.
-     */
-    private static Config resolveTlsFiles(Config config) {
-        Config resolved = config;
-        for (String name : List.of("certificate", "key", "ca", "client-ca")) {
-            String key = "millrace.security.tls." + name;
-            ConfigValue value = config.hasPath(key) ? config.getValue(key) : null;
-            if (value != null
-                    && value.origin().filename() != null
-                    && value.unwrapped() instanceof String text
-                    && !text.isEmpty()
-                    && !new File(text).isAbsolute()) {
-                File file = new File(
-                        new File(value.origin().filename()).getAbsoluteFile().getParent(), text);
-                resolved = resolved.withValue(
-                        key, ConfigValueFactory.fromAnyRef(file.getPath()).withOrigin(value.origin()));
-            }
-        }
-        return resolved;
+        return SettingsReader.read(merged, loader.problems);
     }
 
     /** Returns the JVM system properties that are settings, as in {@code java -Dmillrace.x=y}. */

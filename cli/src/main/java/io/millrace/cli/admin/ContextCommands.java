@@ -5,6 +5,7 @@ import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Contexts;
 import io.millrace.cli.support.Json;
+import io.millrace.cli.support.SecurityOptions;
 import io.millrace.cli.support.Table;
 import io.millrace.client.common.HostPort;
 import java.io.IOException;
@@ -14,6 +15,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -25,13 +27,19 @@ import picocli.CommandLine.Spec;
         name = "context",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Save the addresses of clusters under names, and choose the one that commands use.",
+        description =
+                "Save the addresses and credentials of clusters under names, and choose the one that commands use.",
         footer = {
             "",
             "A command connects to the first of these that is set:",
             "  1. --bootstrap-server    4. the current context",
             "  2. --context             5. a running quickstart cluster",
             "  3. $MILLRACE_BOOTSTRAP   6. localhost:9092",
+            "",
+            "The TLS settings and credentials of a context are used only with its own",
+            "addresses. Options override them. The options also exist as variables:",
+            "$MILLRACE_TLS, _TLS_CA, _TLS_CERT, _TLS_KEY, _USER, _PASSWORD_FILE and",
+            "_TOKEN_FILE. $MILLRACE_PASSWORD and $MILLRACE_TOKEN hold the secret itself.",
             "",
             "Contexts are stored in $XDG_CONFIG_HOME/millrace/, by default",
             "~/.config/millrace/."
@@ -77,7 +85,11 @@ public final class ContextCommands implements Runnable {
         }
     }
 
-    @Command(name = "add", mixinStandardHelpOptions = true, description = "Add a context. It does not become current.")
+    @Command(
+            name = "add",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Add a context. It does not become current. It stores the paths of files, not their contents.")
     static final class Add extends ContextCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(paramLabel = "NAME", description = "Context name: letters, digits, '.', '_' and '-'.")
@@ -90,6 +102,9 @@ public final class ContextCommands implements Runnable {
                 paramLabel = "HOST:PORT[,HOST:PORT]",
                 description = "Brokers to connect to first; one reachable broker is enough.")
         private String bootstrap;
+
+        @Mixin
+        private final SecurityOptions security = new SecurityOptions();
 
         Add(Console console) {
             super(console);
@@ -104,7 +119,10 @@ public final class ContextCommands implements Runnable {
                                 + "': use letters, digits, '.', '_' and '-', and start with a letter or digit");
             }
             List<HostPort> addresses = ConnectionOptions.parseAddresses(spec, "--bootstrap-server", bootstrap);
-            load().add(name, addresses);
+            security.profile().problem().ifPresent(problem -> {
+                throw new ParameterException(spec.commandLine(), problem);
+            });
+            load().add(name, addresses, security.profile());
             console.print("added context " + name + "; make it current with 'millrace context use " + name + "'\n");
         }
     }
@@ -155,10 +173,13 @@ public final class ContextCommands implements Runnable {
         }
 
         private static String table(Contexts contexts) {
-            Table table = new Table("CONTEXT", "CURRENT", "BOOTSTRAP SERVERS");
+            Table table = new Table("CONTEXT", "CURRENT", "BOOTSTRAP SERVERS", "SECURITY");
             contexts.all()
-                    .forEach((name, addresses) ->
-                            table.row(name, isCurrent(contexts, name) ? "yes" : "-", Contexts.format(addresses)));
+                    .forEach((name, addresses) -> table.row(
+                            name,
+                            isCurrent(contexts, name) ? "yes" : "-",
+                            Contexts.format(addresses),
+                            contexts.securityOf(name).describe()));
             return table.toString();
         }
 
@@ -174,6 +195,8 @@ public final class ContextCommands implements Runnable {
                 out.writeStringField("name", context.getKey());
                 out.writeBooleanField("current", isCurrent(contexts, context.getKey()));
                 out.writeStringField("bootstrapServers", Contexts.format(context.getValue()));
+                out.writeBooleanField(
+                        "tls", contexts.securityOf(context.getKey()).usesTls());
                 out.writeEndObject();
             }
             out.writeEndArray();

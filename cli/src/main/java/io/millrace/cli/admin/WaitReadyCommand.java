@@ -2,20 +2,27 @@ package io.millrace.cli.admin;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
 import io.millrace.client.common.HostPort;
+import io.millrace.protocol.security.Pem;
+import io.millrace.protocol.security.TlsStores;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.Callable;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
@@ -63,12 +70,16 @@ public final class WaitReadyCommand implements Callable<Integer> {
     @Option(names = "--once", description = "Check once and print the state instead of waiting.")
     private boolean once;
 
+    @Option(names = "--tls-ca", paramLabel = "FILE", description = "Use HTTPS, and trust these CA certificates.")
+    private @Nullable Path caFile;
+
     public WaitReadyCommand(Console console) {
         this.console = console;
     }
 
     @Override
     public Integer call() throws InterruptedException {
+        SSLSocketFactory tls = caFile == null ? null : trusting(caFile);
         long started = System.nanoTime();
         List<String> lastPrinted =
                 new ArrayList<>(targets.stream().map(target -> "").toList());
@@ -78,7 +89,7 @@ public final class WaitReadyCommand implements Callable<Integer> {
             double seconds = (System.nanoTime() - started) / 1e9;
             for (int i = 0; i < targets.size(); i++) {
                 Target target = targets.get(i);
-                State state = check(target);
+                State state = check(target, tls);
                 if (!state.text().equals(lastPrinted.get(i))) {
                     lastPrinted.set(i, state.text());
                     console.print(String.format(
@@ -112,14 +123,28 @@ public final class WaitReadyCommand implements Callable<Integer> {
     /** The result of one readiness check. */
     private record State(boolean ready, boolean exited, String text) {}
 
-    private static State check(Target target) {
+    private static SSLSocketFactory trusting(Path caFile) {
+        try {
+            return TlsStores.context(Optional.empty(), Pem.readCertificates(caFile))
+                    .getSocketFactory();
+        } catch (IOException e) {
+            throw new CliException("--tls-ca: " + e.getMessage());
+        }
+    }
+
+    private static State check(Target target, @Nullable SSLSocketFactory tls) {
         Long pid = target.pid();
         if (pid != null && ProcessHandle.of(pid).filter(ProcessHandle::isAlive).isEmpty()) {
             return new State(false, true, "process " + pid + " has exited");
         }
         try {
-            HttpURLConnection connection = (HttpURLConnection)
-                    URI.create("http://" + target.http() + "/ready").toURL().openConnection(java.net.Proxy.NO_PROXY);
+            HttpURLConnection connection =
+                    (HttpURLConnection) URI.create((tls == null ? "http://" : "https://") + target.http() + "/ready")
+                            .toURL()
+                            .openConnection(java.net.Proxy.NO_PROXY);
+            if (tls != null) {
+                ((HttpsURLConnection) connection).setSSLSocketFactory(tls);
+            }
             connection.setConnectTimeout(REQUEST_TIMEOUT_MILLIS);
             connection.setReadTimeout(REQUEST_TIMEOUT_MILLIS);
             try {

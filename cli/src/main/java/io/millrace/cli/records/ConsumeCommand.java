@@ -89,14 +89,16 @@ public final class ConsumeCommand implements Runnable {
     @Option(names = "--from-beginning", description = "Start at the earliest offset.")
     private boolean fromBeginning;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-o", "--offset"},
             paramLabel = "OFFSET",
             description =
                     "Start at this offset: a number, 'earliest', 'latest', or -N for the last N records of each partition.")
     private String offset;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-t", "--from-timestamp"},
             paramLabel = "TIME",
             description =
@@ -104,14 +106,16 @@ public final class ConsumeCommand implements Runnable {
                             + " 2026-11-21T12:00:00Z.")
     private String fromTimestamp;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-g", "--group"},
             paramLabel = "GROUP",
             description = "Join this consumer group, resume at its committed offsets, and commit the printed records."
                     + " A new group starts at the earliest offset.")
     private String group;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-n", "--max-messages"},
             paramLabel = "N",
             description = "Exit after this many records.")
@@ -137,10 +141,12 @@ public final class ConsumeCommand implements Runnable {
     }
 
     @Override
+    @SuppressWarnings("try") // The notice only needs to be closed.
     public void run() {
         StartOffset start = checkArguments();
         RecordFormat recordFormat = parseFormat();
-        try (MillraceClient client = connection.client(console, transport.value())) {
+        try (MillraceClient client = connection.client(console, transport.value());
+                ThrottleNotice throttled = ThrottleNotice.watch(console, client)) {
             if (group != null) {
                 new GroupConsumeLoop(console, recordFormat, topic.name(), remaining())
                         .run(client, group, untilEnd ? offsetRanges(client) : null);

@@ -82,13 +82,15 @@ public final class ProduceCommand implements Callable<Integer> {
     @Mixin
     private final CompressionOption compression = new CompressionOption();
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-f", "--file"},
             paramLabel = "FILE",
             description = "Read from this file, or from stdin if it is '-'. Default: stdin.")
     private String file;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-K", "--key-separator"},
             paramLabel = "SEPARATOR",
             description =
@@ -96,7 +98,8 @@ public final class ProduceCommand implements Callable<Integer> {
                             + " Default: no keys.")
     private String keySeparator;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-p", "--partition"},
             paramLabel = "N",
             description =
@@ -149,12 +152,14 @@ public final class ProduceCommand implements Callable<Integer> {
     }
 
     @Override
+    @SuppressWarnings("try") // The notice only needs to be closed.
     public Integer call() throws IOException {
         checkArguments();
         byte @Nullable [] separator = separator();
         startedNanos = System.nanoTime();
         shownNanos = startedNanos;
         try (MillraceClient client = connection.client(console, transport.value());
+                ThrottleNotice throttled = ThrottleNotice.watch(console, client);
                 InputStream in = open();
                 Producer producer = client.newProducer(compression
                         .applyTo(ProducerSettings.DEFAULT)

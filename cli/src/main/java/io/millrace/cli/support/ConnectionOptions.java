@@ -1,14 +1,19 @@
 package io.millrace.cli.support;
 
+import io.millrace.cli.support.SecurityProfile.Setting;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
 import io.millrace.client.common.HostPort;
+import io.millrace.client.common.TlsSettings;
 import io.millrace.client.common.Transport;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -18,8 +23,8 @@ import picocli.CommandLine.TypeConversionException;
 /** The options of every command that connects to a cluster. */
 public final class ConnectionOptions {
     public static final String BOOTSTRAP_VARIABLE = "MILLRACE_BOOTSTRAP";
-    /** The addresses of a running quickstart cluster. Set by {@code bin/millrace}. */
-    private static final String QUICKSTART_VARIABLE = "MILLRACE_QUICKSTART_BOOTSTRAP";
+    /** The prefix of the variables in which {@code bin/millrace} describes a running quickstart cluster. */
+    private static final String QUICKSTART_PREFIX = "MILLRACE_QUICKSTART_";
 
     private static final String DEFAULT_BOOTSTRAP = "localhost:9092";
     /** How long to wait for a cluster that may still be starting before reporting the address as unreachable. */
@@ -29,7 +34,8 @@ public final class ConnectionOptions {
     @Spec(Spec.Target.MIXEE)
     private CommandSpec command;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-b", "--bootstrap-server"},
             paramLabel = "HOST:PORT[,HOST:PORT]",
             description = "Brokers to connect to first; one reachable broker is enough. Default: the first of"
@@ -52,6 +58,9 @@ public final class ConnectionOptions {
             description = "How long to keep retrying, for example 500ms, 10s or 2m. Default: 30s.")
     private Duration timeout;
 
+    @Mixin
+    private final SecurityOptions security = new SecurityOptions();
+
     /** Returns the time limit for one call or one record, including retries. */
     public Duration timeout() {
         return timeout;
@@ -64,30 +73,104 @@ public final class ConnectionOptions {
 
     /** Creates a client that produces and fetches over the given transport. It connects lazily. */
     public MillraceClient client(Console console, Transport transport) {
-        return MillraceClient.builder()
-                .bootstrap(addresses(console))
+        Target target = target(console.environment());
+        target.security().problem().ifPresent(problem -> {
+            throw new ParameterException(command.commandLine(), problem);
+        });
+        MillraceClient.Builder builder = MillraceClient.builder()
+                .bootstrap(target.addresses())
                 .timeout(timeout)
                 .transport(transport)
-                .firstContactTimeout(timeout.compareTo(FIRST_CONTACT_TIMEOUT) < 0 ? timeout : FIRST_CONTACT_TIMEOUT)
-                .build();
+                .firstContactTimeout(timeout.compareTo(FIRST_CONTACT_TIMEOUT) < 0 ? timeout : FIRST_CONTACT_TIMEOUT);
+        if (!target.security().usesTls()) {
+            return builder.build();
+        }
+        try {
+            builder.tls(tls(target.security()));
+            credentials(target.security(), console).ifPresent(builder::credentials);
+            return builder.build();
+        } catch (IllegalArgumentException e) {
+            throw new CliException(String.valueOf(e.getMessage()));
+        }
     }
 
-    /** Chooses the addresses. The contexts file is read only if it matters, so a corrupt one can be bypassed. */
-    private List<HostPort> addresses(Console console) {
-        Map<String, String> environment = console.environment();
-        if (bootstrap != null) {
-            return parseAddresses(command, "--bootstrap-server", bootstrap);
-        }
+    /** A cluster, and the security settings to use with it. */
+    record Target(List<HostPort> addresses, SecurityProfile security) {}
+
+    /**
+     * Chooses the cluster. The settings of a context or a quickstart cluster apply only to its own addresses. The
+     * contexts file is read only if it matters, so a corrupt one can be bypassed.
+     */
+    Target target(Map<String, String> environment) {
+        SecurityProfile variables = SecurityProfile.fromEnvironment(environment, "MILLRACE_");
         if (context != null) {
-            return Contexts.load(environment).addressesOf(context);
+            return namedContext(Contexts.load(environment), context, variables);
         }
-        return fromVariable(environment, BOOTSTRAP_VARIABLE)
-                .or(() -> {
-                    Contexts contexts = Contexts.load(environment);
-                    return contexts.current().map(contexts::addressesOf);
-                })
-                .or(() -> fromVariable(environment, QUICKSTART_VARIABLE))
-                .orElseGet(() -> HostPort.parseList(DEFAULT_BOOTSTRAP));
+        SecurityProfile given = security.profile().over(variables);
+        Optional<List<HostPort>> explicit = bootstrapOption().or(() -> fromVariable(environment, BOOTSTRAP_VARIABLE));
+        if (explicit.isPresent()) {
+            return new Target(explicit.get(), given);
+        }
+        Contexts contexts = Contexts.load(environment);
+        return contexts.current()
+                .map(name -> new Target(contexts.addressesOf(name), given.over(contexts.securityOf(name))))
+                .or(() -> fromVariable(environment, QUICKSTART_PREFIX + "BOOTSTRAP")
+                        .map(addresses -> new Target(
+                                addresses,
+                                given.over(SecurityProfile.fromEnvironment(environment, QUICKSTART_PREFIX)))))
+                .orElseGet(() -> new Target(HostPort.parseList(DEFAULT_BOOTSTRAP), given));
+    }
+
+    /** As with addresses, {@code --context} takes precedence over the variables. */
+    private Target namedContext(Contexts contexts, String name, SecurityProfile variables) {
+        List<HostPort> own = contexts.addressesOf(name);
+        List<HostPort> addresses = bootstrapOption().orElse(own);
+        SecurityProfile stored = contexts.securityOf(name);
+        if (!stored.usesTls()) {
+            return new Target(
+                    addresses, security.profile().usesTls() ? security.profile().over(variables) : stored);
+        }
+        if (!own.containsAll(addresses)) {
+            throw new ParameterException(
+                    command.commandLine(),
+                    "the credentials of context '" + name + "' are only for " + Contexts.format(own)
+                            + "; to connect to " + Contexts.format(addresses)
+                            + ", omit --context and give the credentials as options");
+        }
+        return new Target(addresses, security.profile().over(stored).over(variables));
+    }
+
+    private Optional<List<HostPort>> bootstrapOption() {
+        return Optional.ofNullable(bootstrap).map(text -> parseAddresses(command, "--bootstrap-server", text));
+    }
+
+    private static TlsSettings tls(SecurityProfile profile) {
+        TlsSettings trust = profile.get(Setting.TLS_CA)
+                .map(Path::of)
+                .map(TlsSettings::trusting)
+                .orElseGet(TlsSettings::systemTrust);
+        return profile.get(Setting.TLS_CERT)
+                .map(certificate -> trust.withClientCertificate(
+                        Path.of(certificate),
+                        Path.of(profile.get(Setting.TLS_KEY).orElseThrow())))
+                .orElse(trust);
+    }
+
+    private static Optional<Credentials> credentials(SecurityProfile profile, Console console) {
+        return profile.get(Setting.USER)
+                .map(user -> Credentials.password(user, password(profile, user, console)))
+                .or(() -> profile.get(Setting.TOKEN_FILE)
+                        .map(file -> Credentials.token(Secrets.rotatingToken(Path.of(file)))))
+                .or(() -> profile.get(Setting.TOKEN).map(token -> Credentials.token(() -> token)));
+    }
+
+    private static String password(SecurityProfile profile, String user, Console console) {
+        return profile.get(Setting.PASSWORD_FILE)
+                .map(file -> Secrets.read("password", Path.of(file)))
+                .or(() -> profile.get(Setting.PASSWORD))
+                .or(() -> console.passwordPrompt().apply("Password for " + user + ": "))
+                .orElseThrow(() -> new CliException("no password for user '" + user
+                        + "'; use --password-file or $MILLRACE_PASSWORD, or run in a terminal without redirection"));
     }
 
     private Optional<List<HostPort>> fromVariable(Map<String, String> environment, String name) {

@@ -10,6 +10,8 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * The standard streams and the environment of a command.
@@ -19,9 +21,21 @@ import java.util.Map;
  * @param err standard error, for human-readable text
  * @param environment the environment variables
  * @param errIsTerminal whether {@code err} is a terminal
+ * @param passwordPrompt shows a prompt and reads a line without echo; its result is empty if there is no terminal
  */
 public record Console(
-        InputStream in, OutputStream out, PrintStream err, Map<String, String> environment, boolean errIsTerminal) {
+        InputStream in,
+        OutputStream out,
+        PrintStream err,
+        Map<String, String> environment,
+        boolean errIsTerminal,
+        Function<String, Optional<String>> passwordPrompt) {
+    /** Creates a console that cannot prompt for passwords. */
+    public Console(
+            InputStream in, OutputStream out, PrintStream err, Map<String, String> environment, boolean errIsTerminal) {
+        this(in, out, err, environment, errIsTerminal, prompt -> Optional.empty());
+    }
+
     /**
      * Returns the console of this process. The launcher passes in whether stderr is a terminal, because Java 17 cannot
      * detect that.
@@ -32,7 +46,10 @@ public record Console(
                 new FileOutputStream(FileDescriptor.out),
                 new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8),
                 System.getenv(),
-                Boolean.getBoolean("millrace.stderr.terminal"));
+                Boolean.getBoolean("millrace.stderr.terminal"),
+                prompt -> Optional.ofNullable(System.console())
+                        .map(terminal -> terminal.readPassword("%s", prompt))
+                        .map(String::new));
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.millrace.cli.support;
 
+import io.millrace.cli.support.SecurityProfile.Setting;
 import io.millrace.client.common.HostPort;
 import java.io.IOException;
 import java.io.Reader;
@@ -16,10 +17,12 @@ import java.util.Properties;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's contexts. A context is a name for the bootstrap addresses of a cluster, and at most one is current.
+ * The user's contexts. A context is a name for the bootstrap addresses of a cluster and for the security settings to use
+ * with them. It holds the paths of secrets, never the secrets. At most one context is current.
  *
  * <p>They are stored in {@code $XDG_CONFIG_HOME/millrace/contexts.properties}, which {@code bin/lib/quickstart.sh} also
  * reads. The location comes only from the given environment, so a test never sees the real user's contexts. All methods
@@ -34,6 +37,7 @@ public final class Contexts {
     private final @Nullable Path file;
 
     private final SortedMap<String, List<HostPort>> addresses = new TreeMap<>();
+    private final Map<String, SecurityProfile> security = new TreeMap<>();
     private @Nullable String current;
 
     private Contexts(@Nullable Path file) {
@@ -71,13 +75,18 @@ public final class Contexts {
     private void parse(Properties properties) {
         for (String key : properties.stringPropertyNames()) {
             String value = properties.getProperty(key, "").strip();
-            String name = key.endsWith(BOOTSTRAP_SUFFIX) ? key.substring(0, key.lastIndexOf('.')) : "";
+            String name = key.substring(0, Math.max(0, key.lastIndexOf('.')));
             if (key.equals(CURRENT_KEY)) {
                 current = value;
-            } else if (isValidName(name)) {
+            } else if (isValidName(name) && key.endsWith(BOOTSTRAP_SUFFIX)) {
                 addresses.put(name, HostPort.parseList(value));
             } else {
-                throw new IllegalArgumentException("unknown key '" + key + "'");
+                Setting setting = Stream.of(Setting.values())
+                        .filter(candidate -> !candidate.isSecret() && key.equals(name + "." + candidate.key()))
+                        .filter(candidate -> properties.containsKey(name + BOOTSTRAP_SUFFIX))
+                        .findFirst()
+                        .orElseThrow(() -> new IllegalArgumentException("unknown key '" + key + "'"));
+                security.put(name, securityOf(name).with(setting, value));
             }
         }
         if (current != null && !addresses.containsKey(current)) {
@@ -100,6 +109,11 @@ public final class Contexts {
         return Collections.unmodifiableSortedMap(addresses);
     }
 
+    /** Returns whether the environment names a directory in which contexts can be saved. */
+    public boolean hasLocation() {
+        return file != null;
+    }
+
     /** Returns the name of the current context. */
     public Optional<String> current() {
         return Optional.ofNullable(current);
@@ -114,12 +128,18 @@ public final class Contexts {
         return found;
     }
 
+    /** Returns the TLS settings and credentials of a context. */
+    public SecurityProfile securityOf(String name) {
+        return security.getOrDefault(name, SecurityProfile.NONE);
+    }
+
     /** Adds a context with a valid, unused name, and saves the file. */
-    public void add(String name, List<HostPort> bootstrap) {
+    public void add(String name, List<HostPort> bootstrap, SecurityProfile profile) {
         if (addresses.putIfAbsent(name, bootstrap) != null) {
             throw new CliException("context '" + name + "' already exists; to change it, first run"
                     + " 'millrace context remove " + name + "'");
         }
+        security.put(name, profile);
         save();
     }
 
@@ -137,6 +157,7 @@ public final class Contexts {
         if (addresses.remove(name) == null) {
             throw unknown(name);
         }
+        security.remove(name);
         if (name.equals(current)) {
             current = null;
         }
@@ -158,13 +179,22 @@ public final class Contexts {
         if (current != null) {
             text.append(CURRENT_KEY).append('=').append(current).append('\n');
         }
-        addresses.forEach((name, bootstrap) -> text.append(name + BOOTSTRAP_SUFFIX + "=" + format(bootstrap) + "\n"));
+        addresses.forEach((name, bootstrap) -> {
+            text.append(name + BOOTSTRAP_SUFFIX + "=" + format(bootstrap) + "\n");
+            securityOf(name)
+                    .withoutSecrets()
+                    .forEach((setting, value) -> text.append(name + "." + setting.key() + "=" + escape(value) + "\n"));
+        });
         try {
             // Follow a symbolic link instead of replacing it.
             replace(Files.exists(file) ? file.toRealPath() : file, text.toString());
         } catch (IOException e) {
             throw new CliException("cannot write " + file + ": " + e);
         }
+    }
+
+    private static String escape(String value) {
+        return value.replace("\\", "\\\\").replace("\n", "\\n").replace("\r", "\\r");
     }
 
     /** Replaces the file atomically, so that a crash or a concurrent command never sees a partial one. */

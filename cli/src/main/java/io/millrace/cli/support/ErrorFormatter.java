@@ -60,6 +60,23 @@ public final class ErrorFormatter {
                 "start the brokers that are down, or lower min.insync.replicas with 'millrace topic alter'";
             case PROTOCOL_MISMATCH -> "check that --bootstrap-server is the client port of a Millrace broker";
             case REPLICA_FAILED, INTERNAL_ERROR -> "see the broker's log for details";
+            case NOT_AUTHENTICATED, SESSION_EXPIRED ->
+                "check --user and its password, --token-file or --tls-cert, or the context";
+            case NOT_AUTHORIZED -> "see 'millrace whoami', and find the deciding rule with 'millrace acl check'";
+            case SECURITY_DISABLED -> "see 'millrace security init --help', or try 'millrace quickstart --secure'";
+            case QUOTA_EXCEEDED -> "see 'millrace quota list'";
+            case UNKNOWN_USER -> "list the users with 'millrace user list'";
+            case USER_ALREADY_EXISTS -> "change it with 'millrace user alter'";
+            case LAST_SUPER_USER -> "see 'millrace user alter --help'";
+            case TLS_HANDSHAKE_FAILED ->
+                switch (failure.metadata().getOrDefault("problem", "")) {
+                    case "tls_required" -> "use --tls or --tls-ca FILE with credentials, or a context that has them";
+                    case "tls_not_supported" -> "remove the TLS options, credentials and their $MILLRACE_ variables";
+                    case "untrusted_certificate" -> "give the cluster's ca.pem with --tls-ca";
+                    case "wrong_host", "expired_certificate" -> "see 'millrace security issue-broker --help'";
+                    case "client_certificate_rejected" -> "check --tls-cert";
+                    default -> "";
+                };
             default -> "";
         };
     }

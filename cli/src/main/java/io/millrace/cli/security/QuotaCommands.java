@@ -1,0 +1,219 @@
+package io.millrace.cli.security;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.client.MillraceClient;
+import io.millrace.protocol.ByteSize;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Quota;
+import java.io.IOException;
+import java.util.Locale;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.TypeConversionException;
+
+/** The {@code millrace quota} commands. */
+@Command(
+        name = "quota",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "Limit the bytes per second and the connections of users, on each broker.")
+public final class QuotaCommands extends CommandGroup {
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new QuotaCommands())
+                .addSubcommand(new SetLimits(console))
+                .addSubcommand(new Remove(console))
+                .addSubcommand(new ListAll(console));
+    }
+
+    private static String table(Map<Principal, Quota> quotas) {
+        Table table = new Table("PRINCIPAL", "PRODUCE", "FETCH", "CONNECTIONS");
+        quotas.forEach((principal, quota) -> table.row(
+                principal,
+                rate(quota.produceBytesPerSecond()),
+                rate(quota.fetchBytesPerSecond()),
+                quota.connections().isPresent() ? quota.connections().getAsInt() : "-"));
+        return table.toString();
+    }
+
+    private static String rate(OptionalLong bytesPerSecond) {
+        return bytesPerSecond.isPresent() ? ByteSize.format(bytesPerSecond.getAsLong()) + "/s" : "-";
+    }
+
+    /** A command that changes one quota and prints the result. */
+    private abstract static class ChangeCommand extends ClientCommand {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Parameters(
+                paramLabel = "User:NAME",
+                converter = PrincipalConverter.class,
+                description = "A user, or 'User:*' for the default, which applies to each user separately.")
+        private Principal principal;
+
+        ChangeCommand(Console console) {
+            super(console);
+        }
+
+        abstract Quota change();
+
+        @Override
+        protected final void run(MillraceClient client) {
+            console.print(table(Map.of(principal, client.security().alterQuota(principal, change()))));
+        }
+    }
+
+    @Command(
+            name = "set",
+            mixinStandardHelpOptions = true,
+            description = "Set limits, and keep the user's other limits. A client that exceeds a rate is slowed down.",
+            footer = {
+                "",
+                "Examples:",
+                "  millrace quota set alice --produce 10MiB --fetch 50MiB",
+                "  millrace quota set 'User:*' --connections 100"
+            })
+    static final class SetLimits extends ChangeCommand {
+        @Option(
+                names = "--produce",
+                paramLabel = "SIZE",
+                converter = RateConverter.class,
+                description = "Produced bytes per second, for example 500KiB or 10MiB.")
+        private @Nullable Long produce;
+
+        @Option(
+                names = "--fetch",
+                paramLabel = "SIZE",
+                converter = RateConverter.class,
+                description = "Fetched bytes per second.")
+        private @Nullable Long fetch;
+
+        @Option(names = "--connections", paramLabel = "N", description = "Connections to the client port.")
+        private @Nullable Integer connections;
+
+        SetLimits(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void validate() {
+            if (connections != null && connections < 1) {
+                throw usageError("--connections is " + connections + ", but must be at least 1");
+            }
+            if (change().equals(Quota.NONE)) {
+                throw usageError("expected --produce, --fetch or --connections");
+            }
+        }
+
+        @Override
+        Quota change() {
+            return new Quota(
+                    produce == null ? OptionalLong.empty() : OptionalLong.of(produce),
+                    fetch == null ? OptionalLong.empty() : OptionalLong.of(fetch),
+                    connections == null ? OptionalInt.empty() : OptionalInt.of(connections));
+        }
+    }
+
+    @Command(
+            name = "remove",
+            mixinStandardHelpOptions = true,
+            description = "Remove the given limits of a user, or all of them. The default quota then applies.",
+            footer = {"", "Example:", "  millrace quota remove alice --fetch"})
+    static final class Remove extends ChangeCommand {
+        @Option(names = "--produce", description = "Remove the produce rate.")
+        private boolean produce;
+
+        @Option(names = "--fetch", description = "Remove the fetch rate.")
+        private boolean fetch;
+
+        @Option(names = "--connections", description = "Remove the connection limit.")
+        private boolean connections;
+
+        Remove(Console console) {
+            super(console);
+        }
+
+        @Override
+        Quota change() {
+            boolean all = !produce && !fetch && !connections;
+            return new Quota(
+                    all || produce ? OptionalLong.of(0) : OptionalLong.empty(),
+                    all || fetch ? OptionalLong.of(0) : OptionalLong.empty(),
+                    all || connections ? OptionalInt.of(0) : OptionalInt.empty());
+        }
+    }
+
+    @Command(
+            name = "list",
+            mixinStandardHelpOptions = true,
+            description = "List the quotas. A limit that is not set comes from 'User:*', or else is unlimited.")
+    static final class ListAll extends ClientCommand {
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        ListAll(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            Map<Principal, Quota> quotas = client.security().listQuotas();
+            console.print(json ? Json.line(out -> write(out, quotas)) : table(quotas));
+        }
+
+        private static void write(JsonGenerator out, Map<Principal, Quota> quotas) throws IOException {
+            out.writeStartObject();
+            out.writeArrayFieldStart("quotas");
+            for (Map.Entry<Principal, Quota> entry : quotas.entrySet()) {
+                Quota quota = entry.getValue();
+                out.writeStartObject();
+                out.writeStringField("principal", entry.getKey().toString());
+                if (quota.produceBytesPerSecond().isPresent()) {
+                    out.writeNumberField(
+                            "produceBytesPerSecond",
+                            quota.produceBytesPerSecond().getAsLong());
+                }
+                if (quota.fetchBytesPerSecond().isPresent()) {
+                    out.writeNumberField(
+                            "fetchBytesPerSecond", quota.fetchBytesPerSecond().getAsLong());
+                }
+                if (quota.connections().isPresent()) {
+                    out.writeNumberField("connections", quota.connections().getAsInt());
+                }
+                out.writeEndObject();
+            }
+            out.writeEndArray();
+            out.writeEndObject();
+        }
+    }
+
+    /** A converter for sizes with the units of the broker's settings: K and KiB are 1,024 bytes, and KB is 1,000. */
+    static final class RateConverter implements ITypeConverter<Long> {
+        private static final Pattern RATE =
+                Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,3})?) ?(?:([kmg])(ib|b)?|b)?(?:/s)?");
+
+        @Override
+        public Long convert(String text) {
+            Matcher rate = RATE.matcher(text.toLowerCase(Locale.ROOT));
+            if (rate.matches()) {
+                int exponent = rate.group(2) == null ? 0 : "kmg".indexOf(rate.group(2)) + 1;
+                double bytes =
+                        Double.parseDouble(rate.group(1)) * Math.pow("b".equals(rate.group(3)) ? 1000 : 1024, exponent);
+                if (bytes >= 1 && bytes < Long.MAX_VALUE) {
+                    return Math.round(bytes);
+                }
+            }
+            throw new TypeConversionException("'" + text + "' is not a positive size such as 4096, 500KiB or 10MiB");
+        }
+    }
+}

@@ -1,0 +1,78 @@
+package io.millrace.cli.support;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+
+/** Reads and generates passwords and tokens. Errors are {@link CliException}s that never contain the secret. */
+public final class Secrets {
+    private static final int BYTES_MAX = 64 << 10;
+    private static final int PASSWORD_BYTES = 16;
+    private static final SecureRandom RANDOM = new SecureRandom();
+
+    private Secrets() {}
+
+    /** Returns a password with 128 random bits that needs no quoting in a shell or a URL. */
+    public static String randomPassword() {
+        byte[] bytes = new byte[PASSWORD_BYTES];
+        RANDOM.nextBytes(bytes);
+        return HexFormat.of().formatHex(bytes);
+    }
+
+    /**
+     * Returns the single line of a file, without its line break.
+     *
+     * @param kind "password" or "token"
+     */
+    public static String read(String kind, Path file) {
+        String source = "the " + kind + " file " + file;
+        try (InputStream in = Files.newInputStream(file)) {
+            return read(source, in);
+        } catch (NoSuchFileException e) {
+            throw new CliException(source + " does not exist");
+        } catch (AccessDeniedException e) {
+            throw new CliException("cannot read " + source + ": permission denied");
+        } catch (IOException e) {
+            throw new CliException("cannot read " + source + ": " + e.getMessage());
+        }
+    }
+
+    /** Returns the single line of a stream, without its line break. */
+    public static String read(String source, InputStream in) {
+        byte[] bytes;
+        try {
+            bytes = in.readNBytes(BYTES_MAX + 1);
+        } catch (IOException e) {
+            throw new CliException("cannot read " + source + ": " + e.getMessage());
+        }
+        String line = new String(bytes, UTF_8).replaceFirst("\r?\n\\z", "");
+        if (line.isEmpty() || bytes.length > BYTES_MAX || line.contains("\n")) {
+            throw new CliException(source + " must contain exactly one line, of at most 64 KiB");
+        }
+        return line;
+    }
+
+    /**
+     * Reads a token now, and again at each use, so that another program can rotate it. While the file is missing or
+     * empty, the previous token is used. A pipe is read only once.
+     */
+    static Supplier<String> rotatingToken(Path file) {
+        AtomicReference<String> latest = new AtomicReference<>(read("token", file));
+        return () -> latest.updateAndGet(previous -> {
+            try {
+                return Files.isRegularFile(file) ? read("token", file) : previous;
+            } catch (CliException e) {
+                return previous;
+            }
+        });
+    }
+}
