@@ -1,4 +1,13 @@
-# A three-broker cluster. UNTESTED: this manifest has not been run on a Kubernetes cluster.
+# A secure three-broker cluster. UNTESTED: this manifest has not been run on a Kubernetes cluster.
+#
+# The pods do not start until the secret millrace-security exists. Create it like this, with your namespace for NS:
+#
+#   millrace security init k8s --brokers 3 \
+#     --host 'millrace-{ordinal}.millrace.NS.svc' --host 'millrace-{ordinal}.millrace' --host millrace-clients.NS.svc
+#   kubectl create secret generic millrace-security --from-file=k8s/ca.pem --from-file=k8s/broker-1/security.conf \
+#     $(for id in 1 2 3; do for f in cert key; do echo --from-file=$f-$id.pem=k8s/broker-$id/$f.pem; done; done)
+#
+# Every pod can read the keys of all brokers. To renew or add certificates, update the secret; brokers reload it.
 #
 # Each broker's id is its pod ordinal plus one, and its address is the pod's name in the headless service. Brokers
 # discover each other through that service's DNS name. To add brokers, increase `replicas` and leave metadata-voters
@@ -30,6 +39,22 @@ spec:
   ports:
     - {name: client, port: 9092}
 ---
+# Only brokers may reach the cluster and replication ports.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: millrace
+spec:
+  podSelector:
+    matchLabels: {app: millrace}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 9092}, {port: 9192}]
+    - ports: [{port: 2551}, {port: 2651}]
+      from:
+        - podSelector:
+            matchLabels: {app: millrace}
+---
 # Only one broker may be down at a time: a partition with three replicas needs two of them.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -57,7 +82,9 @@ spec:
   template:
     metadata:
       labels: {app: millrace}
+      # Prometheus needs ca.pem and a user; see docs/guides/monitoring.md.
       annotations:
+        prometheus.io/scheme: https
         prometheus.io/scrape: "true"
         prometheus.io/port: "9192"
         prometheus.io/path: /metrics
@@ -65,6 +92,7 @@ spec:
       # Service links would add variables such as MILLRACE_CLIENTS_PORT to the container, and a broker refuses to start
       # with unknown MILLRACE_ variables.
       enableServiceLinks: false
+      automountServiceAccountToken: false
       # Must exceed millrace.shutdown-timeout.
       terminationGracePeriodSeconds: 60
       securityContext: {runAsUser: 10001, fsGroup: 10001, runAsNonRoot: true}
@@ -84,7 +112,9 @@ spec:
             - -c
             - |
               export MILLRACE_BROKER_ID=$((${HOSTNAME##*-} + 1))
-              exec /opt/millrace/bin/millrace broker start
+              export MILLRACE_SECURITY_TLS_CERTIFICATE=/security/cert-$MILLRACE_BROKER_ID.pem
+              export MILLRACE_SECURITY_TLS_KEY=/security/key-$MILLRACE_BROKER_ID.pem
+              exec /opt/millrace/bin/millrace broker start --config /security/security.conf
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
@@ -97,8 +127,6 @@ spec:
             - {name: MILLRACE_CLIENT_ADVERTISED_HOST, value: "$(POD_NAME).millrace.$(POD_NAMESPACE).svc"}
             - {name: MILLRACE_HTTP_HOST, value: "0.0.0.0"}
             - {name: MILLRACE_HTTP_ADVERTISED_HOST, value: "$(POD_NAME).millrace"}
-            # The HTTP API has no authentication, and every pod in the Kubernetes cluster can reach it.
-            - {name: MILLRACE_HTTP_READ_ONLY, value: "on"}
             - {name: MILLRACE_JAVA_OPTS, value: "-Xmx1g"}
           ports:
             - {name: client, containerPort: 9092}
@@ -107,16 +135,16 @@ spec:
             - {name: replication, containerPort: 2651}
           # Log recovery can take a long time. During recovery the broker is alive but not ready.
           startupProbe:
-            httpGet: {path: /alive, port: http}
+            httpGet: {path: /alive, port: http, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 60
           livenessProbe:
-            httpGet: {path: /alive, port: http}
+            httpGet: {path: /alive, port: http, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /ready, port: http}
+            httpGet: {path: /ready, port: http, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 2
           resources:
@@ -124,6 +152,10 @@ spec:
             limits: {memory: 2Gi}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: security, mountPath: /security, readOnly: true}
+      volumes:
+        - name: security
+          secret: {secretName: millrace-security, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -24,6 +24,7 @@
         <include>NOTICE</include>
         <include>README.md</include>
         <include>CHANGELOG.md</include>
+        <include>SECURITY.md</include>
         <include>docs/**</include>
         <include>deploy/**</include>
         <!-- The files that the documentation links to. .ci/run checks the links. -->
