@@ -1,0 +1,116 @@
+package io.millrace.cli.security;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.Console;
+import io.millrace.protocol.security.CertificateIdentity;
+import io.millrace.protocol.security.Pem;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests the security commands that need no cluster, and the usage errors of the others. */
+class SecurityCommandsTest {
+    @SuppressWarnings("NullAway.Init") // Set by JUnit.
+    @TempDir
+    private Path home;
+
+    @Test
+    void initKeepsSecretsPrivateAndNeverOverwrites() throws IOException {
+        String output = run(0, "security init DIR");
+        String password = Files.readString(file("admin.password")).strip();
+
+        assertThat(output)
+                .contains("localhost:9092,localhost:9093,localhost:9094")
+                .doesNotContain(password);
+        assertThat(file("broker-3/security.conf"))
+                .content()
+                .contains("SCRAM-SHA-256$")
+                .doesNotContain(password, home.toString());
+        assertThat(home.resolve("millrace/contexts.properties"))
+                .content()
+                .contains("prod.user=admin")
+                .doesNotContain(password);
+        for (String name : List.of("ca-key.pem", "admin.password", "broker-1/key.pem", "broker-1/security.conf")) {
+            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file(name))))
+                    .isEqualTo("rw-------");
+        }
+        assertThat(run(1, "security init DIR --no-context")).contains("already exists");
+        assertThat(run(1, "security init DIR/other --context prod")).contains("context 'prod' already exists");
+        assertThat(file("admin.password")).hasContent(password);
+        assertThat(file("other")).doesNotExist();
+    }
+
+    @Test
+    void brokersOfAStatefulSetAreAddedAndRenewed() throws IOException {
+        run(0, "security init DIR --brokers 2 --host m-{ordinal}.m.ns.svc --host m.ns.svc");
+        String oldKey = Files.readString(file("broker-2/key.pem"));
+
+        run(0, "security issue-broker DIR 2");
+        assertThat(run(2, "security issue-broker DIR 3")).contains("--host is required");
+        run(0, "security issue-broker DIR 3 --host m-2.m.ns.svc");
+
+        assertThat(file("broker-2/key.pem")).content().isNotEqualTo(oldKey);
+        assertThat(CertificateIdentity.hosts(
+                        Pem.readCertificates(file("broker-2/cert.pem")).get(0)))
+                .containsExactly("m-1.m.ns.svc", "m.ns.svc");
+        assertThat(file("broker-3/security.conf")).hasSameTextualContentAs(file("broker-1/security.conf"));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            security init DIR --broker 1=a --broker 2=b:9092      | Invalid host 'b:9092'
+            security init DIR --admin a"b                         | Invalid user name
+            whoami --tls-cert cert.pem                            | must be given together
+            whoami --password-file file                           | requires --user
+            user create alice                                     | --new-password-file
+            acl add --principal user:a --producer --topic t       | User:NAME
+            acl add --principal a --producer --topic t --group g  | --producer applies only to
+            acl add --principal a --consumer --topic __groups     | is internal
+            acl check --operation read --topic t --cluster        | exactly one
+            quota set a --produce 0                               | not a positive size
+            """)
+    void invalidArgumentsChangeNothing(String command, String message) {
+        assertThat(run(2, command)).contains(message).hasLineCount(1);
+        assertThat(home).isEmptyDirectory();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4096,4096", "10MiB,10485760", "10m,10485760", "10MB/s,10000000", "1.5KiB,1536"})
+    void sizesHaveTheUnitsOfTheSettings(String text, long bytes) {
+        assertThat(new QuotaCommands.RateConverter().convert(text)).isEqualTo(bytes);
+    }
+
+    private Path file(String name) {
+        return home.resolve("prod").resolve(name);
+    }
+
+    private String run(int expectedStatus, String command) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(out, true, UTF_8),
+                Map.of("XDG_CONFIG_HOME", home.toString()),
+                false);
+        int status = MillraceCli.run(
+                console, command.replace("DIR", file("").toString()).split(" "));
+        assertThat(status).as("%s: %s", command, out.toString(UTF_8)).isEqualTo(expectedStatus);
+        return out.toString(UTF_8);
+    }
+}
