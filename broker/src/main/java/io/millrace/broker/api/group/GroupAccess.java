@@ -23,7 +23,7 @@ final class GroupAccess {
         access.requireTopics(caller, Operation.READ, topics.stream());
     }
 
-    /** Checks the result of a heartbeat. It may have waited, and the member's rights may have changed since it joined. */
+    /** Checks the result of a heartbeat, because the member's rights may have changed since it joined. */
     void requireAssignment(RequestContext caller, String group, GroupReply.Assigned assigned) {
         access.require(caller, Operation.READ, Resource.group(group));
         requireWithoutNaming(caller, Operation.READ, assigned.topicNames().values().stream());
