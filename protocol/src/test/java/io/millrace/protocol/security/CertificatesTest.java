@@ -26,12 +26,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests issuing certificates, their identities and their PEM files. */
 class CertificatesTest {
     private static final CertificateAuthority CA = CertificateAuthority.create("test", Duration.ofDays(2));
-    private static final Instant FROM = Instant.now().minusSeconds(60);
-    private static final Instant TO = FROM.plus(Duration.ofDays(1));
+
+    private final Instant from = Instant.now().minusSeconds(60);
+    private final Instant to = from.plus(Duration.ofDays(1));
 
     @Test
     void brokerCertificateNamesItsIdAndHosts() {
-        X509Certificate certificate = CA.issueBroker(7, List.of("a.example", "*.b.example", "10.0.0.1"), FROM, TO)
+        X509Certificate certificate = CA.issueBroker(7, List.of("a.example", "*.b.example", "10.0.0.1"), from, to)
                 .certificate();
 
         assertThat(CertificateIdentity.principal(certificate)).contains(Principal.broker(7));
@@ -43,7 +44,7 @@ class CertificatesTest {
 
     @Test
     void clientCertificateIsNeitherABrokerNorAServer() throws CertificateException {
-        X509Certificate[] chain = {CA.issueClient("broker-1", FROM, TO).certificate()};
+        X509Certificate[] chain = {CA.issueClient("broker-1", from, to).certificate()};
         X509ExtendedTrustManager trust =
                 TlsStores.trustManager(CA.certifiedKey().chain());
 
@@ -55,7 +56,7 @@ class CertificatesTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "*", "ANONYMOUS", "a,CN=admin", "#0c0161", "millrace://broker/1", "a\n", "../a"})
     void unsafeClientNameIsRejected(String name) {
-        assertThatIllegalArgumentException().isThrownBy(() -> CA.issueClient(name, FROM, TO));
+        assertThatIllegalArgumentException().isThrownBy(() -> CA.issueClient(name, from, to));
     }
 
     @ParameterizedTest
@@ -71,14 +72,14 @@ class CertificatesTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "a:9092", "10.0.0.256", "a b", "a.*.b", "millrace://broker/2"})
     void invalidHostIsRejected(String host) {
-        assertThatIllegalArgumentException().isThrownBy(() -> CA.issueBroker(1, List.of(host), FROM, TO));
+        assertThatIllegalArgumentException().isThrownBy(() -> CA.issueBroker(1, List.of(host), from, to));
     }
 
     @Test
     void damagedAndMismatchedFilesAreReported(@TempDir Path directory) throws IOException {
         Path certificate = directory.resolve("cert.pem");
         Path key = directory.resolve("key.pem");
-        CertifiedKey written = CA.issueClient("a", FROM, TO);
+        CertifiedKey written = CA.issueClient("a", from, to);
         written.write(certificate, key);
         assertThat(CertifiedKey.read(certificate, key)).isEqualTo(written);
         assertThatIOException()
