@@ -2,10 +2,8 @@ package io.millrace.broker.listener.http;
 
 import akka.NotUsed;
 import akka.actor.typed.ActorSystem;
-import akka.http.javadsl.ConnectionContext;
 import akka.http.javadsl.Http;
 import akka.http.javadsl.ServerBinding;
-import akka.http.javadsl.ServerBuilder;
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntities;
@@ -118,7 +116,7 @@ public final class ManagementServer {
     }
 
     /** Opens the port. It stays open until the actor system terminates. */
-    public static CompletionStage<ServerBinding> bind(
+    public static CompletionStage<InetSocketAddress> bind(
             ActorSystem<?> system,
             BrokerSettings settings,
             Authenticator authenticator,
@@ -130,12 +128,15 @@ public final class ManagementServer {
                 .bind(settings.http().address(), tls);
     }
 
-    CompletionStage<ServerBinding> bind(HostPort address, Optional<BrokerTls> tls) {
-        ServerBuilder server = Http.get(system).newServerAt(address.host(), address.port());
+    CompletionStage<InetSocketAddress> bind(HostPort address, Optional<BrokerTls> tls) {
         if (tls.isPresent()) {
-            server = server.enableHttps(ConnectionContext.httpsServer(tls.get()::newServerEngine));
+            return new HttpsTransport(system, tls.get(), this::newConnection).bind(address);
         }
-        return server.bindFlow(Flow.fromMaterializer((materializer, attributes) -> newConnection()));
+        return Http.get(system)
+                .newServerAt(address.host(), address.port())
+                .bindFlow(Flow.fromMaterializer(
+                        (materializer, attributes) -> newConnection(KillSwitches.shared("http-connection"))))
+                .thenApply(ServerBinding::localAddress);
     }
 
     static RequestContext callerOf(HttpRequest request) {
@@ -150,12 +151,16 @@ public final class ManagementServer {
     }
 
     /** Returns the handler of one connection. Akka closes the connection when the handler completes. */
-    private Flow<HttpRequest, HttpResponse, NotUsed> newConnection() {
-        SharedKillSwitch connection = KillSwitches.shared("http-connection");
+    private Flow<HttpRequest, HttpResponse, NotUsed> newConnection(SharedKillSwitch connection) {
         markUsed(connection);
         return Flow.of(HttpRequest.class)
                 .idleTimeout(limits.requestInterval())
-                .onErrorComplete()
+                .onErrorComplete(failure -> {
+                    if (failure instanceof TimeoutException) {
+                        connection.shutdown(); // also ends a stalled TLS handshake
+                    }
+                    return true;
+                })
                 .via(connection.flow())
                 .mapAsync(1, request -> {
                     markUsed(connection);

@@ -10,7 +10,6 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 
@@ -21,8 +20,6 @@ import javax.net.ssl.SSLException;
 final class TlsConnection extends ChannelInboundHandlerAdapter {
     /** The most that the JDK puts into one TLS 1.3 record. Netty's 16 KiB would leave a rest that must be copied. */
     static final int RECORD_DATA_BYTES = (1 << 14) - 17;
-    /** A client may update its keys this often, and once more per minute. Libraries do it after many gigabytes. */
-    static final int KEY_UPDATES_MAX = 16;
 
     private final Channel channel;
     private final ClientConnection connection;
@@ -31,8 +28,6 @@ final class TlsConnection extends ChannelInboundHandlerAdapter {
     private final SslHandler ssl;
 
     private boolean established;
-    private long establishedNanos;
-    private long keyUpdates;
 
     TlsConnection(Channel channel, ClientConnection connection, SSLEngine engine, Executor handshakes) {
         this.channel = channel;
@@ -48,20 +43,12 @@ final class TlsConnection extends ChannelInboundHandlerAdapter {
         pipeline.addLast(records, ssl, this);
     }
 
-    /** The engine has a task for each handshake message. Once the session is established, only key updates are valid. */
+    /** The engine has tasks only during a handshake. Key updates need none. */
     private void runEngineTask(Runnable task) {
-        if (!established) {
-            submit(task);
-        } else if (!ssl.engine().getSession().getProtocol().equals("TLSv1.3")) {
+        if (established) {
             connection.close(CloseCause.TLS_ERROR, "it started a TLS renegotiation, which is not supported");
-        } else if (++keyUpdates > KEY_UPDATES_MAX + TimeUnit.NANOSECONDS.toMinutes(nowNanos() - establishedNanos)) {
-            connection.close(CloseCause.TLS_ERROR, "it updates its TLS keys too often");
-        } else {
-            task.run(); // It is cheap, and input would pile up while it waited for a thread.
+            return;
         }
-    }
-
-    private void submit(Runnable task) {
         try {
             handshakes.execute(() -> {
                 if (channel.isOpen()) {
@@ -78,7 +65,6 @@ final class TlsConnection extends ChannelInboundHandlerAdapter {
         if (event instanceof SslHandshakeCompletionEvent handshake) {
             if (handshake.isSuccess()) {
                 established = true;
-                establishedNanos = nowNanos();
                 records.onHandshakeCompleted();
                 connection.onTlsEstablished(ssl.engine().getSession());
             } else if (handshake.cause() instanceof SSLException failure && channel.isOpen()) {
@@ -110,9 +96,5 @@ final class TlsConnection extends ChannelInboundHandlerAdapter {
         String message = String.valueOf(failure.getMessage());
         String reason = String.valueOf(root.getMessage());
         return ClientText.escape(message) + (message.contains(reason) ? "" : " (" + ClientText.escape(reason) + ")");
-    }
-
-    private long nowNanos() {
-        return channel.eventLoop().ticker().nanoTime();
     }
 }

@@ -1,10 +1,12 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelPromise;
 
 /**
  * The handler in front of Netty's {@code SslHandler}. It passes on only complete TLS records, and rejects plaintext.
@@ -15,8 +17,10 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
  *
  * <p>Confined to the connection's event loop.
  */
-final class TlsRecordDecoder extends ChannelInboundHandlerAdapter {
+final class TlsRecordDecoder extends ChannelDuplexHandler {
     static final int HANDSHAKE_RECORD = 22;
+    /** Limits the replies to key updates that wait for a client that does not read. */
+    static final int UNSENT_REPLIES_MAX = 256;
 
     private static final int HEADER_BYTES = 5;
     private static final int LENGTH_OFFSET = 3;
@@ -32,6 +36,8 @@ final class TlsRecordDecoder extends ChannelInboundHandlerAdapter {
 
     private byte[] partial = EMPTY;
     private boolean started;
+    private boolean reading;
+    private int unsentReplies;
     private boolean handshakeCompleted;
     /** The charge for the records before the end of the handshake, which pile up while a handshake task waits. */
     private long handshakeBytes;
@@ -50,12 +56,32 @@ final class TlsRecordDecoder extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext context, Object message) {
         ByteBuf in = (ByteBuf) message;
+        reading = true;
         try {
             if (context.channel().isOpen() && in.isReadable() && (started || checkFirstByte(context, in))) {
                 decode(context, in);
             }
         } finally {
+            reading = false;
             in.release();
+        }
+    }
+
+    /** Counts the records that are written during a read, because the protocols' back-pressure does not cover them. */
+    @Override
+    public void write(ChannelHandlerContext context, Object message, ChannelPromise promise) {
+        if (!reading) {
+            var unused = context.write(message, promise);
+            return;
+        }
+        unsentReplies++;
+        var unused = context.write(message, promise.unvoid()).addListener(done -> unsentReplies--);
+        if (unsentReplies == UNSENT_REPLIES_MAX) {
+            // Later, because SslHandler is in the middle of a write.
+            EventLoops.submit(
+                    context.executor(),
+                    () -> connection.close(
+                            CloseCause.TLS_ERROR, "it sends TLS key updates faster than it reads the replies"));
         }
     }
 

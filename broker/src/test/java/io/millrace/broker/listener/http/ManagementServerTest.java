@@ -12,12 +12,15 @@ import io.millrace.broker.config.SettingsLoader;
 import io.millrace.broker.security.Authorizer;
 import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.broker.security.tls.TlsFixture;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +28,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -49,6 +53,11 @@ class ManagementServerTest {
     }
 
     private static int bind(int connectionsMax, Duration requestInterval, Duration bodyTimeout) {
+        return bind(connectionsMax, requestInterval, bodyTimeout, Optional.empty());
+    }
+
+    private static int bind(
+            int connectionsMax, Duration requestInterval, Duration bodyTimeout, Optional<BrokerTls> tls) {
         return new ManagementServer(
                         KIT.system(),
                         request -> CompletableFuture.completedFuture(HttpResponse.create()),
@@ -56,10 +65,9 @@ class ManagementServerTest {
                         Authenticator.DISABLED,
                         new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
                         new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19))
-                .bind(new HostPort("127.0.0.1", 0), Optional.empty())
+                .bind(new HostPort("127.0.0.1", 0), tls)
                 .toCompletableFuture()
                 .join()
-                .localAddress()
                 .getPort();
     }
 
@@ -166,6 +174,39 @@ class ManagementServerTest {
             assertThat(idle.getInputStream().readAllBytes()).isEmpty();
             assertThat(slow.getInputStream().readAllBytes()).isEmpty();
         }
+    }
+
+    @Test
+    void stalledTlsHandshakeIsClosedByTheDeadlineAndByTheConnectionLimit(@TempDir Path directory) throws IOException {
+        String partialRecord = "\26\3\3\0\100\1";
+        try (BrokerTls tls = new TlsFixture(directory).open()) {
+            try (Socket stalled = send(bind(100, SHORT, LONG, Optional.of(tls)), partialRecord)) {
+                assertThat(whenClosed(stalled)).succeedsWithin(LONG);
+            }
+            int port = bind(1, LONG, LONG, Optional.of(tls));
+            try (Socket first = send(port, partialRecord);
+                    Socket second = send(port, partialRecord)) {
+                // The server may see the two connections in either order.
+                assertThat(CompletableFuture.anyOf(whenClosed(first), whenClosed(second)))
+                        .succeedsWithin(LONG);
+            }
+        }
+    }
+
+    private static CompletableFuture<Void> whenClosed(Socket socket) {
+        CompletableFuture<Void> closed = new CompletableFuture<>();
+        new Thread(() -> {
+                    try {
+                        socket.getInputStream().transferTo(OutputStream.nullOutputStream());
+                        closed.complete(null);
+                    } catch (SocketException reset) {
+                        closed.complete(null);
+                    } catch (IOException e) {
+                        closed.completeExceptionally(e);
+                    }
+                })
+                .start();
+        return closed;
     }
 
     @Test

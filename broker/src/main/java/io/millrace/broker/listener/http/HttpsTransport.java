@@ -1,0 +1,70 @@
+package io.millrace.broker.listener.http;
+
+import akka.Done;
+import akka.NotUsed;
+import akka.actor.typed.ActorSystem;
+import akka.http.javadsl.Http;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.settings.ServerSettings;
+import akka.io.Inet;
+import akka.stream.KillSwitches;
+import akka.stream.SharedKillSwitch;
+import akka.stream.TLSClosing;
+import akka.stream.javadsl.Flow;
+import akka.stream.javadsl.Keep;
+import akka.stream.javadsl.Sink;
+import akka.stream.javadsl.TLS;
+import akka.stream.javadsl.Tcp;
+import akka.util.ByteString;
+import io.millrace.broker.config.HostPort;
+import io.millrace.broker.security.tls.BrokerTls;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/**
+ * The TCP and TLS layers of the HTTP port with security.
+ *
+ * <p>Akka HTTP's own HTTPS server does not close a connection until its handshake has finished, so stalled handshakes
+ * could occupy all connections of the port. Here, a connection's kill switch also acts below TLS.
+ *
+ * @param handlers creates the handler of a connection from its kill switch
+ */
+record HttpsTransport(
+        ActorSystem<?> system,
+        BrokerTls tls,
+        Function<SharedKillSwitch, Flow<HttpRequest, HttpResponse, NotUsed>> handlers) {
+
+    CompletionStage<InetSocketAddress> bind(HostPort address) {
+        ServerSettings settings = ServerSettings.create(system.classicSystem());
+        List<Inet.SocketOption> options = new ArrayList<>();
+        settings.getSocketOptions().forEach(options::add);
+        return Tcp.get(system)
+                .bind(address.host(), address.port(), settings.getBacklog(), options, false, Optional.empty())
+                .mapAsyncUnordered(settings.getMaxConnections(), connection -> serve(connection, settings))
+                .to(Sink.ignore())
+                .run(system)
+                .thenApply(Tcp.ServerBinding::localAddress);
+    }
+
+    /** Returns a stage that completes normally when the connection has ended. */
+    private CompletionStage<Done> serve(Tcp.IncomingConnection connection, ServerSettings settings) {
+        SharedKillSwitch killSwitch = KillSwitches.shared("https-connection");
+        Flow<ByteString, ByteString, CompletionStage<Done>> socket = Flow.of(ByteString.class)
+                .via(killSwitch.flow())
+                .via(connection.flow())
+                .via(killSwitch.flow())
+                .watchTermination(Keep.right());
+        return Http.get(system)
+                .serverLayer(settings, Optional.of(connection.remoteAddress()))
+                .atop(TLS.create(tls::newServerEngine, TLSClosing.eagerClose()))
+                .join(socket, Keep.right())
+                .join(handlers.apply(killSwitch))
+                .run(system)
+                .exceptionally(failure -> Done.getInstance());
+    }
+}
