@@ -21,6 +21,7 @@ import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.broker.storage.NativeLibraries;
 import io.millrace.broker.storage.StartupException;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.journal.JournalFsyncListener;
 import io.millrace.protocol.Version;
 import java.time.Duration;
@@ -37,6 +38,7 @@ public final class Broker implements AutoCloseable {
 
     private final ActorSystem<?> system;
     private final Readiness readiness;
+    private final MetadataView metadata;
     private final CompletableFuture<Termination> termination;
 
     /** Shutdown reason: the broker found that it must not run. */
@@ -81,7 +83,12 @@ public final class Broker implements AutoCloseable {
         }
     }
 
-    private Broker(ActorSystem<?> system, Readiness readiness, CompletableFuture<Termination> termination) {
+    private Broker(
+            ActorSystem<?> system,
+            Readiness readiness,
+            MetadataView metadata,
+            CompletableFuture<Termination> termination) {
+        this.metadata = metadata;
         this.system = system;
         this.readiness = readiness;
         this.termination = termination;
@@ -118,6 +125,7 @@ public final class Broker implements AutoCloseable {
             PortCheck.check(settings);
             NativeLibraries.load(directory.nativeLibraries());
             Readiness readiness = new Readiness();
+            MetadataView metadata = new MetadataView();
             ManagementBackend management = new ManagementBackend();
             listeners =
                     BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
@@ -137,13 +145,24 @@ public final class Broker implements AutoCloseable {
             }
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(new BrokerResources(
-                            settings, directory, listeners, bootstrap, readiness, management, metrics, audit)),
+                            settings,
+                            directory,
+                            listeners,
+                            bootstrap,
+                            readiness,
+                            management,
+                            metrics,
+                            audit,
+                            metadata)),
                     settings.cluster().name(),
                     setup);
             long systemNanos = System.nanoTime();
             var unused = readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
             return new Broker(
-                    system, readiness, termination(system, directory, listeners, metrics, audit, auditOutput));
+                    system,
+                    readiness,
+                    metadata,
+                    termination(system, directory, listeners, metrics, audit, auditOutput));
         } catch (RuntimeException e) {
             if (listeners != null) {
                 listeners.close();
@@ -163,6 +182,11 @@ public final class Broker implements AutoCloseable {
 
     public Readiness readiness() {
         return readiness;
+    }
+
+    /** Returns the index of the last entry of the metadata log that this broker has applied. */
+    public long appliedMetadataIndex() {
+        return metadata.current().appliedIndex();
     }
 
     ActorSystem<?> system() {

@@ -106,7 +106,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         this.settings = resources.settings();
         this.readiness = resources.readiness();
         this.cluster = Cluster.get(system);
-        this.shared = SharedState.create(settings);
+        this.shared = SharedState.create(settings, resources.metadata());
 
         this.core = new CoreServices(context, resources, shared, member -> self.tell(new MemberUp(member)));
         this.registration = new RegistrationTracker(

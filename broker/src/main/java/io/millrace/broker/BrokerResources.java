@@ -11,6 +11,7 @@ import io.millrace.broker.security.authorization.AclAuthorizer;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.quorum.MetadataView;
 import java.util.Optional;
 import java.util.function.Supplier;
 
@@ -23,7 +24,8 @@ record BrokerResources(
         Readiness readiness,
         ManagementBackend management,
         BrokerMetrics metrics,
-        AuditLog audit) {
+        AuditLog audit,
+        MetadataView metadata) {
 
     /** Returns the source of TLS engines, or empty if security is off. */
     Optional<BrokerTls> tls() {

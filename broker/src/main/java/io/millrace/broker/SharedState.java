@@ -22,8 +22,7 @@ record SharedState(
         OpenLogs openLogs,
         ClusterClock clocks) {
 
-    static SharedState create(BrokerSettings settings) {
-        MetadataView metadata = new MetadataView();
+    static SharedState create(BrokerSettings settings, MetadataView metadata) {
         return new SharedState(
                 metadata,
                 new LiveSettings(settings, () -> metadata.current().brokerSettings()),

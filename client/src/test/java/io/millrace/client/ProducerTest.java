@@ -215,6 +215,26 @@ class ProducerTest {
     }
 
     @Test
+    void denialAfterAnUnknownOutcomeStaysUnknownAndTheProducerRecovers() {
+        cluster.createTopic("orders", 1);
+        cluster.nextProduce(
+                append -> {
+                    append.run();
+                    throw FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.OUTCOME_UNKNOWN, null, Map.of());
+                },
+                append -> {
+                    throw FakeCluster.error(Status.Code.PERMISSION_DENIED, ErrorReason.NOT_AUTHORIZED, null, Map.of());
+                });
+        Producer producer = fixture.client.newProducer();
+        MillraceException failure = failureOf(producer.send(value("orders", "x")));
+        producer.send(value("orders", "y")).join();
+
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.NOT_AUTHORIZED);
+        assertThat(failure.isOutcomeUnknown()).isTrue();
+        assertThat(cluster.values("orders", 0)).containsExactly("x", "y");
+    }
+
+    @Test
     void producerFailsOverToTheNewLeader() throws InterruptedException {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();

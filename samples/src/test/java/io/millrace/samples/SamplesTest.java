@@ -7,8 +7,10 @@ import java.lang.reflect.Method;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,7 +24,7 @@ class SamplesTest {
     static List<String> samples() throws IOException {
         try (Stream<Path> sources = Files.list(Path.of("src/main/java/io/millrace/samples"))) {
             return sources.map(source -> source.getFileName().toString().replace(".java", ""))
-                    .filter(name -> name.matches(".+Sample"))
+                    .filter(name -> name.matches(".+Sample") && !name.equals("SecuritySample"))
                     .sorted()
                     .toList();
         }
@@ -35,5 +37,18 @@ class SamplesTest {
         Object arguments = new String[] {cluster.bootstrap()};
         main.invoke(null, arguments);
         main.invoke(null, arguments); // the second run finds the data of the first
+    }
+
+    @Test
+    void securitySampleRunsSuccessfullyTwice() throws IOException {
+        try (EmbeddedCluster secure = EmbeddedCluster.startSecure(1, Map.of())) {
+            String[] arguments = {
+                secure.bootstrap(),
+                secure.securityFiles().caFile().toString(),
+                secure.securityFiles().adminPasswordFile().toString()
+            };
+            SecuritySample.main(arguments);
+            SecuritySample.main(arguments);
+        }
     }
 }

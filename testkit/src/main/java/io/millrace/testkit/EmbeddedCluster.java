@@ -4,6 +4,11 @@ import io.millrace.broker.Broker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.SettingsLoader;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Credentials;
+import io.millrace.client.common.TlsSettings;
+import io.millrace.protocol.security.CertificateAuthority;
+import io.millrace.protocol.security.CertifiedKey;
+import io.millrace.protocol.security.SecurityDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -16,6 +21,7 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -25,6 +31,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -63,10 +70,17 @@ public final class EmbeddedCluster implements AutoCloseable {
     /** The ports reserved by open clusters. Another cluster must not take a port that is reserved but not bound yet. */
     private static final Set<Integer> RESERVED_PORTS = ConcurrentHashMap.newKeySet();
 
+    private static final String ADMIN = "admin";
+    private static final List<String> HOSTS = List.of("localhost", "127.0.0.1");
+    private static final long METADATA_POLL_MILLIS = 5;
+
     private final Path directory;
+    private final String adminPassword = UUID.randomUUID().toString();
     private final List<Integer> ports = new ArrayList<>();
     private final Map<Integer, BrokerSettings> settings = new TreeMap<>();
     private final Map<Integer, Broker> running = new TreeMap<>();
+    /** Null without security. */
+    private @Nullable SecurityDirectory security;
 
     private EmbeddedCluster(Path directory) {
         this.directory = directory;
@@ -107,12 +121,31 @@ public final class EmbeddedCluster implements AutoCloseable {
      * @throws IllegalStateException if a broker fails to start or is not ready within 2 minutes
      */
     public static EmbeddedCluster start(int brokers, Map<String, String> overrides) {
+        return start(brokers, overrides, false);
+    }
+
+    /**
+     * Starts a cluster with TLS, authentication and ACLs; see {@link #start(int, Map)}. It has a new certificate
+     * authority, and the super user {@code admin}, as which {@link #client()} authenticates.
+     *
+     * @param brokers the number of brokers: 1, 3 or 5
+     * @param overrides broker settings by key
+     * @return the running cluster, which the caller must close
+     */
+    public static EmbeddedCluster startSecure(int brokers, Map<String, String> overrides) {
+        return start(brokers, overrides, true);
+    }
+
+    static EmbeddedCluster start(int brokers, Map<String, String> overrides, boolean secure) {
         if (brokers < 1 || brokers > BROKERS_MAX || brokers % 2 == 0) {
             throw new IllegalArgumentException(
                     "brokers is " + brokers + ", but an embedded cluster must have 1, 3 or 5");
         }
         EmbeddedCluster cluster = new EmbeddedCluster(temporaryDirectory());
         try {
+            if (secure) {
+                cluster.createSecurityFiles(brokers);
+            }
             cluster.configure(brokers, overrides);
             cluster.startAll();
             return cluster;
@@ -134,23 +167,128 @@ public final class EmbeddedCluster implements AutoCloseable {
     }
 
     /**
-     * Creates a client for this cluster.
+     * Creates a client for this cluster. In a secure cluster, it is a super user.
      *
      * @return a new client with default settings, which the caller must close
      */
     public MillraceClient client() {
-        return MillraceClient.builder().bootstrap(bootstrap()).build();
+        return security == null ? clientBuilder().build() : client(adminCredentials());
+    }
+
+    /**
+     * Creates a client for a user of a secure cluster.
+     *
+     * @param credentials the user's password or token
+     * @return a new client with default settings, which the caller must close
+     * @throws IllegalStateException if the cluster is not secure
+     */
+    public MillraceClient client(Credentials credentials) {
+        return clientBuilder().tls(tls()).credentials(credentials).build();
+    }
+
+    /**
+     * Starts building a client with settings of its own.
+     *
+     * @return a builder with the bootstrap addresses and, in a secure cluster, {@link #tls()} but no credentials
+     */
+    public MillraceClient.Builder clientBuilder() {
+        MillraceClient.Builder builder = MillraceClient.builder().bootstrap(bootstrap());
+        return security == null ? builder : builder.tls(tls());
+    }
+
+    /**
+     * Returns the credentials of a secure cluster's first super user.
+     *
+     * @return the user {@code admin} with its random password
+     * @throws IllegalStateException if the cluster is not secure
+     */
+    public Credentials.Password adminCredentials() {
+        var unused = securityFiles();
+        return new Credentials.Password(ADMIN, adminPassword);
+    }
+
+    /**
+     * Returns the TLS settings for clients of a secure cluster.
+     *
+     * @return settings that trust the cluster's certificate authority
+     * @throws IllegalStateException if the cluster is not secure
+     */
+    public TlsSettings tls() {
+        return TlsSettings.trusting(securityFiles().caFile());
+    }
+
+    /**
+     * Issues a client certificate that is valid for one year.
+     *
+     * @param user the name as which the certificate authenticates. The user need not be created
+     * @return {@link #tls()} with the new certificate
+     * @throws IllegalStateException if the cluster is not secure
+     */
+    public TlsSettings issueCertificate(String user) {
+        Instant now = Instant.now();
+        CertifiedKey issued = securityFiles()
+                .authority()
+                .issueClient(
+                        user, now.minus(CertificateAuthority.CLOCK_SKEW), now.plus(SecurityDirectory.DEFAULT_VALIDITY));
+        try {
+            Path files = Files.createTempDirectory(directory, "client-");
+            issued.write(files.resolve("cert.pem"), files.resolve("key.pem"));
+            return tls().withClientCertificate(files.resolve("cert.pem"), files.resolve("key.pem"));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /**
+     * Returns the certificate authority and the brokers' certificates, for example to test a rotation.
+     *
+     * @return the files of a secure cluster
+     * @throws IllegalStateException if the cluster is not secure
+     */
+    public SecurityDirectory securityFiles() {
+        if (security == null) {
+            throw new IllegalStateException("the cluster has no security; start it with startSecure");
+        }
+        return security;
+    }
+
+    /**
+     * Waits until all running brokers have applied the changes that have completed so far, such as a new user, ACL
+     * rule, quota or topic.
+     *
+     * @throws IllegalStateException if a broker has not applied them within 2 minutes
+     */
+    public void awaitMetadata() {
+        long deadlineNanos = System.nanoTime() + READY_TIMEOUT.toNanos();
+        long latest = running.values().stream()
+                .mapToLong(Broker::appliedMetadataIndex)
+                .max()
+                .orElse(0);
+        running.forEach((id, broker) -> {
+            while (broker.appliedMetadataIndex() < latest) {
+                if (System.nanoTime() - deadlineNanos > 0) {
+                    throw new IllegalStateException("broker " + id + " did not apply the metadata in time");
+                }
+                try {
+                    Thread.sleep(METADATA_POLL_MILLIS);
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new IllegalStateException("interrupted while waiting for the metadata", e);
+                }
+            }
+        });
     }
 
     /**
      * Returns the base URI of a broker's HTTP API. For example, use {@code http(1).resolve("/api/v1/topics")}.
      *
      * @param brokerId the id of the broker, starting at 1
-     * @return a URI of the form {@code http://host:port}
+     * @return a URI of the form {@code http://host:port}, or {@code https://host:port} in a secure cluster
      * @throws IllegalArgumentException if there is no such broker
      */
     public URI http(int brokerId) {
-        return URI.create("http://" + settingsOf(brokerId).http().advertised());
+        BrokerSettings broker = settingsOf(brokerId);
+        return URI.create(broker.security().httpScheme() + "://" + broker.http().advertised());
     }
 
     /**
@@ -195,6 +333,16 @@ public final class EmbeddedCluster implements AutoCloseable {
         delete(directory);
     }
 
+    private void createSecurityFiles(int brokers) {
+        Map<Integer, List<String>> hosts =
+                IntStream.rangeClosed(1, brokers).boxed().collect(Collectors.toMap(id -> id, id -> HOSTS));
+        try {
+            security = SecurityDirectory.init(directory.resolve("security"), hosts, ADMIN, adminPassword);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
     private void configure(int brokers, Map<String, String> overrides) {
         reservePorts(brokers * PORTS_PER_BROKER);
         String seeds = IntStream.range(0, brokers)
@@ -224,7 +372,8 @@ public final class EmbeddedCluster implements AutoCloseable {
             all.putAll(managed);
             all.putIfAbsent("millrace.cache-heap-percent", Integer.toString(CACHE_HEAP_PERCENT / brokers));
             all.putIfAbsent("millrace.cluster.bootstrap-delay", "0"); // there is no existing cluster to discover
-            settings.put(id, SettingsLoader.load(Optional.empty(), Map.of(), all));
+            Optional<Path> file = security == null ? Optional.empty() : Optional.of(security.brokerConfig(id));
+            settings.put(id, SettingsLoader.load(file, Map.of(), all));
         }
     }
 

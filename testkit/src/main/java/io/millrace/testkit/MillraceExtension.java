@@ -35,6 +35,7 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 public final class MillraceExtension implements BeforeAllCallback, AfterAllCallback, ParameterResolver {
     private final int brokers;
     private final Map<String, String> settings;
+    private final boolean secure;
     /**
      * The ids of the test classes that are using the cluster. Nested classes share it, as do concurrently running
      * classes that inherit the extension from one superclass.
@@ -56,8 +57,24 @@ public final class MillraceExtension implements BeforeAllCallback, AfterAllCallb
      * @param settings broker settings by key
      */
     public MillraceExtension(int brokers, Map<String, String> settings) {
+        this(brokers, settings, false);
+    }
+
+    private MillraceExtension(int brokers, Map<String, String> settings, boolean secure) {
         this.brokers = brokers;
         this.settings = Map.copyOf(settings);
+        this.secure = secure;
+    }
+
+    /**
+     * Creates an extension for a cluster with TLS, authentication and ACLs; see {@link EmbeddedCluster#startSecure}.
+     *
+     * @param brokers the number of brokers: 1, 3 or 5
+     * @param settings broker settings by key
+     * @return an extension to register as a static field
+     */
+    public static MillraceExtension secure(int brokers, Map<String, String> settings) {
+        return new MillraceExtension(brokers, settings, true);
     }
 
     /**
@@ -75,7 +92,7 @@ public final class MillraceExtension implements BeforeAllCallback, AfterAllCallb
     public synchronized void beforeAll(ExtensionContext context) {
         users.add(context.getUniqueId());
         if (cluster == null) {
-            cluster = EmbeddedCluster.start(brokers, settings);
+            cluster = EmbeddedCluster.start(brokers, settings, secure);
         }
     }
 

@@ -43,7 +43,6 @@ public final class CredentialsProvider extends CallCredentials implements Client
 
     private final Credentials credentials;
     private final Executor executor;
-    private final Duration supplierTimeout;
 
     /** The result of the supplier call in progress, or null. Guarded by {@code this}, like the next field. */
     private @Nullable CompletableFuture<String> inProgress;
@@ -51,14 +50,8 @@ public final class CredentialsProvider extends CallCredentials implements Client
     private boolean failing;
 
     CredentialsProvider(Credentials credentials, Executor executor) {
-        this(credentials, executor, SUPPLIER_TIMEOUT);
-    }
-
-    /** Tests call this directly to supply their own timeout. */
-    CredentialsProvider(Credentials credentials, Executor executor, Duration supplierTimeout) {
         this.credentials = credentials;
         this.executor = executor;
-        this.supplierTimeout = supplierTimeout;
     }
 
     /** Returns the header's value without blocking. The future fails with a {@link MillraceException}. */
@@ -74,7 +67,7 @@ public final class CredentialsProvider extends CallCredentials implements Client
             if (inProgress != null) {
                 return inProgress;
             }
-            header = token.orTimeout(supplierTimeout.toNanos(), TimeUnit.NANOSECONDS)
+            header = token.orTimeout(SUPPLIER_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
                     .handle(this::toHeader);
             inProgress = header;
         }
@@ -106,7 +99,7 @@ public final class CredentialsProvider extends CallCredentials implements Client
         failing = thrown != null;
         if (thrown != null) {
             String problem = thrown instanceof TimeoutException
-                    ? "the token supplier did not return within " + supplierTimeout.toMillis() + " ms"
+                    ? "the token supplier did not return within " + SUPPLIER_TIMEOUT.toMillis() + " ms"
                     : "the token supplier threw " + thrown.getClass().getName();
             if (!wasFailing) {
                 LOG.warn("Cannot authenticate: {}. Requests are retried until they time out", problem, thrown);
