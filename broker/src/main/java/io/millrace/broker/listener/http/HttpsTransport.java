@@ -20,10 +20,12 @@ import akka.util.ByteString;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.security.tls.BrokerTls;
 import java.net.InetSocketAddress;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -33,18 +35,23 @@ import java.util.function.Function;
  * could occupy all connections of the port. Here, a connection's kill switch also acts below TLS.
  *
  * @param handlers creates the handler of a connection from its kill switch
+ * @param idleTimeout closes a connection without any traffic, also after its handler has ended
+ * @param onClosed called when a socket has closed. That can be long after the end of its handler, because Akka's TLS
+ *     stage waits for the client's close_notify.
  */
 record HttpsTransport(
         ActorSystem<?> system,
         BrokerTls tls,
-        Function<SharedKillSwitch, Flow<HttpRequest, HttpResponse, NotUsed>> handlers) {
+        Function<SharedKillSwitch, Flow<HttpRequest, HttpResponse, NotUsed>> handlers,
+        Duration idleTimeout,
+        Consumer<SharedKillSwitch> onClosed) {
 
     CompletionStage<InetSocketAddress> bind(HostPort address) {
         ServerSettings settings = ServerSettings.create(system.classicSystem());
         List<Inet.SocketOption> options = new ArrayList<>();
         settings.getSocketOptions().forEach(options::add);
         return Tcp.get(system)
-                .bind(address.host(), address.port(), settings.getBacklog(), options, false, Optional.empty())
+                .bind(address.host(), address.port(), settings.getBacklog(), options, false, Optional.of(idleTimeout))
                 .mapAsyncUnordered(settings.getMaxConnections(), connection -> serve(connection, settings))
                 .to(Sink.ignore())
                 .run(system)
@@ -65,6 +72,7 @@ record HttpsTransport(
                 .join(socket, Keep.right())
                 .join(handlers.apply(killSwitch))
                 .run(system)
-                .exceptionally(failure -> Done.getInstance());
+                .exceptionally(failure -> Done.getInstance())
+                .whenComplete((done, unused) -> onClosed.accept(killSwitch));
     }
 }

@@ -130,12 +130,12 @@ public final class ManagementServer {
 
     CompletionStage<InetSocketAddress> bind(HostPort address, Optional<BrokerTls> tls) {
         if (tls.isPresent()) {
-            return new HttpsTransport(system, tls.get(), this::newConnection).bind(address);
+            return new HttpsTransport(system, tls.get(), this::newConnection, limits.requestInterval(), this::forget)
+                    .bind(address);
         }
         return Http.get(system)
                 .newServerAt(address.host(), address.port())
-                .bindFlow(Flow.fromMaterializer(
-                        (materializer, attributes) -> newConnection(KillSwitches.shared("http-connection"))))
+                .bindFlow(Flow.fromMaterializer((materializer, attributes) -> newPlaintextConnection()))
                 .thenApply(ServerBinding::localAddress);
     }
 
@@ -165,7 +165,12 @@ public final class ManagementServer {
                 .mapAsync(1, request -> {
                     markUsed(connection);
                     return handle(request);
-                })
+                });
+    }
+
+    private Flow<HttpRequest, HttpResponse, NotUsed> newPlaintextConnection() {
+        SharedKillSwitch connection = KillSwitches.shared("http-connection");
+        return newConnection(connection)
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> forget(connection)));
     }
 

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -189,6 +190,24 @@ class ManagementServerTest {
                 // The server may see the two connections in either order.
                 assertThat(CompletableFuture.anyOf(whenClosed(first), whenClosed(second)))
                         .succeedsWithin(LONG);
+            }
+        }
+    }
+
+    @Test
+    void clientThatIgnoresTheEndOfItsTlsConnectionIsEvicted(@TempDir Path directory) throws IOException {
+        try (BrokerTls tls = new TlsFixture(directory).open()) {
+            int port = bind(1, Duration.ofHours(1), LONG, Optional.of(tls));
+            try (Socket tcp = send(port, "")) {
+                SSLSocket client = (SSLSocket) tls.peerSocketFactory().createSocket(tcp, "localhost", port, false);
+                client.getOutputStream()
+                        .write(get("/alive", "localhost\r\nConnection: close").getBytes(StandardCharsets.UTF_8));
+                // Reads up to the server's close_notify, and does not respond to it.
+                assertThat(client.getInputStream().readAllBytes()).asString().startsWith("HTTP/1.1 200");
+
+                send(port, "").close();
+
+                assertThat(whenClosed(tcp)).succeedsWithin(LONG);
             }
         }
     }
