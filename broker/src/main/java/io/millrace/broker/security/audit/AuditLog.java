@@ -30,6 +30,9 @@ public final class AuditLog {
     private static final long WINDOW_SECONDS = 60;
     private static final int DETAIL_CHARS_MAX = 1_024;
     private static final int DETAIL_ELEMENTS_MAX = 1_000;
+    /** The arguments of a rejected change are arbitrary text, with which a client could quickly fill the log. */
+    private static final int REJECTED_DETAIL_ELEMENTS_MAX = 5;
+
     private static final String AUTHENTICATION = "authentication";
     private static final String AUTHORIZATION = "authorization";
 
@@ -121,7 +124,8 @@ public final class AuditLog {
                 .put("outcome", outcome.name().toLowerCase(Locale.ROOT));
         error.ifPresent(reason -> line.put("error", reason));
         ObjectNode fields = line.putObject("details");
-        new TreeMap<>(details).forEach((name, value) -> addDetail(fields, name, value));
+        int elementsMax = outcome == Outcome.FAILURE ? REJECTED_DETAIL_ELEMENTS_MAX : DETAIL_ELEMENTS_MAX;
+        new TreeMap<>(details).forEach((name, value) -> addDetail(fields, name, value, elementsMax));
         write(line);
     }
 
@@ -131,15 +135,15 @@ public final class AuditLog {
         denials.endWindow();
     }
 
-    private static void addDetail(ObjectNode fields, String name, Object value) {
+    private static void addDetail(ObjectNode fields, String name, Object value, int elementsMax) {
         if (value instanceof Boolean flag) {
             fields.put(name, flag);
         } else if (value instanceof Number number) {
             fields.put(name, number.longValue());
         } else if (value instanceof Collection<?> elements) {
             ArrayNode array = fields.putArray(name);
-            elements.stream().limit(DETAIL_ELEMENTS_MAX).forEach(element -> array.add(detail(element)));
-            if (elements.size() > DETAIL_ELEMENTS_MAX) {
+            elements.stream().limit(elementsMax).forEach(element -> array.add(detail(element)));
+            if (elements.size() > elementsMax) {
                 array.add("... (" + elements.size() + " elements)");
             }
         } else {

@@ -11,6 +11,7 @@ import java.time.Clock;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -60,6 +61,24 @@ class AuditLogTest {
                 .last()
                 .asString()
                 .contains("User:bob");
+    }
+
+    @Test
+    void rejectedChangeListsOnlyItsFirstArguments() {
+        Map<String, ?> details = Map.of("settings", Collections.nCopies(1_000, "x".repeat(1_000)));
+        for (AuditLog.Outcome outcome : List.of(AuditLog.Outcome.FAILURE, AuditLog.Outcome.SUCCESS)) {
+            audit.change(
+                    Principal.user("bob"),
+                    CLIENT,
+                    "alter-topic",
+                    Resource.topic("t"),
+                    details,
+                    outcome,
+                    Optional.empty());
+        }
+
+        assertThat(lines.get(0)).hasSizeLessThan(6_000).contains("(1000 elements)");
+        assertThat(lines.get(1)).hasSizeGreaterThan(1_000_000);
     }
 
     @Test
