@@ -75,7 +75,7 @@ bootstrap() {
   echo "${list#,}"
 }
 
-# --- Security ----------------------------------------------------------------------------------------------------------
+# --- Security ---------------------------------------------------------------------------------------------------------
 
 # Whether the data directory has been started with --secure. The configuration shows that even if the keys were deleted.
 is_secure() {

@@ -50,8 +50,8 @@ class ContextTest {
 
         assertThat(run(0, "context remove prod.eu")).contains("no context is current");
         assertThat(run(0, "context list --json"))
-                .isEqualTo(
-                        "{\"contexts\":[{\"name\":\"dev\",\"current\":false,\"bootstrapServers\":\"c:3\",\"tls\":false}]}\n");
+                .isEqualTo("{\"contexts\":[{\"name\":\"dev\",\"current\":false,"
+                        + "\"bootstrapServers\":\"c:3\",\"tls\":false}]}\n");
         assertThat(directory.resolve("millrace")).isDirectoryNotContaining("glob:**.tmp");
     }
 

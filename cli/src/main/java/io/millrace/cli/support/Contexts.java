@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's contexts. A context is a name for the bootstrap addresses of a cluster and for the security settings to use
+ * The user's contexts. A context is a name for the bootstrap addresses of a cluster and the security settings to use
  * with them. It holds the paths of secrets, never the secrets. At most one context is current.
  *
  * <p>They are stored in {@code $XDG_CONFIG_HOME/millrace/contexts.properties}, which {@code bin/lib/quickstart.sh} also

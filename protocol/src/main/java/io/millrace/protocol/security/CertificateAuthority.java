@@ -40,7 +40,7 @@ import org.bouncycastle.util.IPAddress;
 
 /**
  * A certificate authority (CA) that issues the certificates of brokers and clients, with EC P-256 keys. The
- * certificates follow RFC 5280, so that strict verifiers accept them. It needs Bouncy Castle (bcpkix) on the class path.
+ * certificates follow RFC 5280, so that strict verifiers accept them. It needs Bouncy Castle on the class path.
  */
 public final class CertificateAuthority {
     /** How long before its creation a certificate should become valid, because the clocks of hosts differ. */
