@@ -44,6 +44,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeoutException;
@@ -154,14 +155,14 @@ public final class ManagementServer {
     private Flow<HttpRequest, HttpResponse, NotUsed> newConnection(SharedKillSwitch connection) {
         markUsed(connection);
         return Flow.of(HttpRequest.class)
+                .via(connection.flow())
                 .idleTimeout(limits.requestInterval())
                 .onErrorComplete(failure -> {
                     if (failure instanceof TimeoutException) {
-                        connection.shutdown(); // also ends a stalled TLS handshake
+                        abort(connection); // also ends a stalled TLS handshake
                     }
                     return true;
                 })
-                .via(connection.flow())
                 .mapAsync(1, request -> {
                     markUsed(connection);
                     return handle(request);
@@ -180,11 +181,16 @@ public final class ManagementServer {
         if (connections.size() > limits.connectionsMax()) {
             KillSwitch oldest = connections.iterator().next();
             connections.remove(oldest);
-            oldest.shutdown();
+            abort(oldest);
             evictions.warn(
                     "The HTTP port has reached its limit of {} connections; closed the least recently used one",
                     limits.connectionsMax());
         }
+    }
+
+    /** Resets a TLS connection. A regular close would wait forever for a client that does not read. */
+    private static void abort(KillSwitch connection) {
+        connection.abort(new CancellationException("The connection has exceeded a limit of the HTTP port"));
     }
 
     private synchronized void forget(KillSwitch connection) {

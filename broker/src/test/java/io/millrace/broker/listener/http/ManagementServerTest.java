@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.http.javadsl.model.HttpResponse;
@@ -207,7 +208,8 @@ class ManagementServerTest {
 
                 send(port, "").close();
 
-                assertThat(whenClosed(tcp)).succeedsWithin(LONG);
+                // A reset, because only that also ends a connection whose responses are not read.
+                assertThatThrownBy(() -> tcp.getInputStream().read()).isInstanceOf(SocketException.class);
             }
         }
     }
