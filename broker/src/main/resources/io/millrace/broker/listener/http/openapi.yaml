@@ -4,9 +4,12 @@ info:
   version: "1"
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    Every broker serves this API on its HTTP port (millrace.http; by default port 9192 on the loopback address). There
-    is no authentication. Anyone who can connect can read everything and, unless millrace.http.read-only is on, make
-    changes. Records are produced and fetched over gRPC.
+    Every broker serves this API on its HTTP port (millrace.http; by default port 9192 on the loopback address).
+    Records are produced and fetched over gRPC.
+
+    With millrace.security.enabled, the port uses HTTPS, and every request except /ready and /alive needs a password, a
+    token or a client certificate. Missing or invalid credentials get status 401, and a denied operation gets 403.
+    Without security, anyone who can connect can read everything and, unless millrace.http.read-only is on, make changes.
 
     Later versions may add fields, and clients must ignore fields that they do not know. Every GET endpoint also
     supports HEAD.
@@ -23,6 +26,8 @@ info:
     an Origin header) are rejected. The API uses HTTP/1.1 and ignores requests to upgrade to HTTP/2.
 servers:
   - url: http://localhost:9192
+  - url: https://localhost:9192
+security: [{}, {password: []}, {token: []}, {certificate: []}]
 tags:
   - {name: probes, description: Probes and metrics for orchestrators and monitoring systems}
   - {name: cluster, description: "Brokers, topics and groups, as known to this broker"}
@@ -944,6 +949,10 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/ChangedQuota"}}}
         default: {$ref: "#/components/responses/Error"}
 components:
+  securitySchemes:
+    password: {type: http, scheme: basic}
+    token: {type: http, scheme: bearer, bearerFormat: JWT}
+    certificate: {type: mutualTLS}
   parameters:
     topic: {name: topic, in: path, required: true, schema: {type: string}}
   responses:

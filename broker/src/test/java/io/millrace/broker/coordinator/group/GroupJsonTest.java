@@ -29,7 +29,9 @@ class GroupJsonTest {
             out-of-order-sequence outcome-unknown overloaded partition-not-owned producer-fenced
             reassignment-rejected replica-failed request-timed-out too-few-brokers too-many-groups
             topic-already-exists unknown-broker unknown-group unknown-member unknown-partition unknown-producer
-            unknown-topic voter-change-rejected not-authorized
+            unknown-topic voter-change-rejected not-authorized not-authenticated session-expired
+            authentication-unavailable security-disabled quota-exceeded unknown-user user-already-exists
+            last-super-user super-user-required
             """;
 
     @Test
