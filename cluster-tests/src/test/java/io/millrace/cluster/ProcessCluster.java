@@ -91,6 +91,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final Map<Integer, Process> brokers = new ConcurrentHashMap<>();
     private final List<Process> processes = new ArrayList<>();
     private final Optional<SecurityDirectory> security;
+    private boolean optimizing;
     private final HttpClient httpClient;
 
     ProcessCluster(Path directory, int size) throws IOException {
@@ -352,6 +353,11 @@ public final class ProcessCluster implements AutoCloseable {
         return process;
     }
 
+    /** Enables the C2 compiler in processes that start later. Without it, TLS encrypts only about 10 MB/s. */
+    public void useOptimizingCompiler() {
+        optimizing = true;
+    }
+
     /** Returns a process builder for the {@code bin/millrace} of this build. */
     ProcessBuilder millrace(String... arguments) {
         List<String> command = new ArrayList<>();
@@ -360,7 +366,7 @@ public final class ProcessCluster implements AutoCloseable {
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
         builder.environment().put("MILLRACE_BOOTSTRAP", String.join(",", addresses()));
-        builder.environment().put("MILLRACE_JAVA_OPTS", FAST_STARTUP_OPTIONS);
+        builder.environment().put("MILLRACE_JAVA_OPTS", optimizing ? "" : FAST_STARTUP_OPTIONS);
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         return builder;
     }

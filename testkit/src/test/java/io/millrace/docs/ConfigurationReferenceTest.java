@@ -51,7 +51,7 @@ class ConfigurationReferenceTest {
         ReferencePage.verify("configuration.md", "`" + SOURCE + "`", page.toString());
     }
 
-    /** Parses the body of the {@code millrace} block, which has one level of nested blocks. */
+    /** Parses the body of the {@code millrace} block, including nested blocks. */
     private void parse(List<String> lines) {
         String prefix = "";
         StringBuilder comment = new StringBuilder();
@@ -61,10 +61,10 @@ class ConfigurationReferenceTest {
                 continue;
             }
             if (line.endsWith("{")) {
-                prefix = line.replace(" {", ".");
+                prefix += line.replace(" {", ".");
                 section(prefix).append(ReferencePage.markdown(comment.toString()));
             } else if (line.equals("}")) {
-                prefix = "";
+                prefix = prefix.replaceFirst("[^.]+\\.$", "");
             } else if (!line.isEmpty()) {
                 String[] setting = line.split(" = ", 2);
                 addSetting(prefix + setting[0], setting[1], comment.toString());

@@ -98,6 +98,9 @@ final class Chaos implements AutoCloseable {
         this.cluster = secure
                 ? ProcessCluster.secure(directory, BROKERS, settings)
                 : new ProcessCluster(directory, BROKERS, settings);
+        if (secure) {
+            cluster.useOptimizingCompiler();
+        }
         this.caFile = secure ? Optional.of(cluster.security().caFile()) : Optional.empty();
         for (int id = 1; id <= BROKERS; id++) {
             boundPorts.add(List.of(
@@ -124,6 +127,7 @@ final class Chaos implements AutoCloseable {
                 load.awaitAcknowledged(1);
                 CertificateRotation.run(cluster, boundPorts);
                 log("rotated the certificates of all brokers; new handshakes on all ports show the new serial numbers");
+                startNanos = System.nanoTime(); // the fault plan starts now
             }
             for (Step step : steps()) {
                 superviseUntil(step.atMillis());

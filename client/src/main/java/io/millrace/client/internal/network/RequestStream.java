@@ -27,6 +27,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -175,7 +176,13 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
             Consumer<Boolean> onReachability) {
         this.kind = kind;
         this.address = address;
-        this.executor = executor;
+        this.executor = task -> {
+            try {
+                executor.execute(task);
+            } catch (RejectedExecutionException e) {
+                task.run(); // The client has been closed, and its pending requests must still fail.
+            }
+        };
         this.onReachability = onReachability;
         Futures.onComplete(
                 opener.open(new ResponseObserver()).toCompletableFuture(), this::onOpened, this::onOpenFailed);

@@ -157,6 +157,17 @@ class RequestStreamTest {
     }
 
     @Test
+    void pendingRequestFailsIfTheStreamEndsAfterTheClientHasClosed() throws InterruptedException {
+        CompletableFuture<ProduceResponse> pending = send(1, LONG);
+        arrived.take();
+        threads.shutdown();
+
+        responses.join().onCompleted();
+
+        assertThat(pending).failsWithin(LONG);
+    }
+
+    @Test
     void blockingCallbackDoesNotDelayOtherResponses() throws InterruptedException {
         CompletableFuture<ProduceResponse> second = new CompletableFuture<>();
         CompletableFuture<Long> sum = send(1, LONG)
