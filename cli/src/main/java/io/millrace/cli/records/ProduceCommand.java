@@ -82,15 +82,13 @@ public final class ProduceCommand implements Callable<Integer> {
     @Mixin
     private final CompressionOption compression = new CompressionOption();
 
-    @Nullable
-    @Option(
+    @Nullable @Option(
             names = {"-f", "--file"},
             paramLabel = "FILE",
             description = "Read from this file, or from stdin if it is '-'. Default: stdin.")
     private String file;
 
-    @Nullable
-    @Option(
+    @Nullable @Option(
             names = {"-K", "--key-separator"},
             paramLabel = "SEPARATOR",
             description =
@@ -98,8 +96,7 @@ public final class ProduceCommand implements Callable<Integer> {
                             + " Default: no keys.")
     private String keySeparator;
 
-    @Nullable
-    @Option(
+    @Nullable @Option(
             names = {"-p", "--partition"},
             paramLabel = "N",
             description =

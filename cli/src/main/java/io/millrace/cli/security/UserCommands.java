@@ -40,8 +40,7 @@ public final class UserCommands extends CommandGroup {
                 names = "--new-password-file",
                 paramLabel = "FILE",
                 description = "Read the new password, of 8 to 256 characters, from this file, or from stdin for '-'.")
-        @Nullable
-        String passwordFile;
+        @Nullable String passwordFile;
 
         PasswordCommand(Console console) {
             super(console);

@@ -34,8 +34,7 @@ public final class ConnectionOptions {
     @Spec(Spec.Target.MIXEE)
     private CommandSpec command;
 
-    @Nullable
-    @Option(
+    @Nullable @Option(
             names = {"-b", "--bootstrap-server"},
             paramLabel = "HOST:PORT[,HOST:PORT]",
             description = "Brokers to connect to first; one reachable broker is enough. Default: the first of"

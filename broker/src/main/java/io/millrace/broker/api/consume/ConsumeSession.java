@@ -154,8 +154,7 @@ final class ConsumeSession implements StreamMembership.Listener {
     }
 
     /** Reports that the client has read the previous response, and returns the next one, or null if there is none. */
-    @Nullable
-    ConsumeResponse poll() {
+    @Nullable ConsumeResponse poll() {
         releases.forEach(Runnable::run);
         releases.clear();
         long uncommitted = uncommittedRecords();
@@ -227,8 +226,7 @@ final class ConsumeSession implements StreamMembership.Listener {
     }
 
     /** Returns the error that ends the stream, or null. The session still has to close. */
-    @Nullable
-    ApiError failure() {
+    @Nullable ApiError failure() {
         return failure;
     }
 

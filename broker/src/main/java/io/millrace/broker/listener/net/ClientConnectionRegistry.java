@@ -110,8 +110,7 @@ public final class ClientConnectionRegistry {
         quota = connectionQuota;
     }
 
-    @Nullable
-    ConnectionQuota quota() {
+    @Nullable ConnectionQuota quota() {
         return quota;
     }
 

@@ -211,8 +211,7 @@ final class PartitionFetcher {
     }
 
     /** Returns the next buffered record, or null if there is none. */
-    @Nullable
-    ConsumerRecord take() {
+    @Nullable ConsumerRecord take() {
         ConsumerRecord taken;
         synchronized (this) {
             taken = takeIfActive();

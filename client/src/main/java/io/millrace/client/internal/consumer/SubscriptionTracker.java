@@ -23,8 +23,7 @@ final class SubscriptionTracker {
     private boolean needsSending;
 
     /** Returns null if the member is not subscribed. */
-    @Nullable
-    TopicSubscription current() {
+    @Nullable TopicSubscription current() {
         return current;
     }
 
@@ -88,8 +87,7 @@ final class SubscriptionTracker {
     }
 
     /** Returns the error for a rejected change once, and otherwise null. */
-    @Nullable
-    MillraceException takeRejection() {
+    @Nullable MillraceException takeRejection() {
         MillraceException error = rejection;
         rejection = null;
         return error;

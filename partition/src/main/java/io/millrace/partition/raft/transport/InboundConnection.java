@@ -56,8 +56,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the Akka address of the sender, or null until the handshake is accepted. */
-    @Nullable
-    String peer() {
+    @Nullable String peer() {
         return peer;
     }
 

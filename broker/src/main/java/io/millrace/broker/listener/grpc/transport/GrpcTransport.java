@@ -115,8 +115,7 @@ public final class GrpcTransport implements ClientProtocol {
         return options;
     }
 
-    @Nullable
-    Route routeOf(String path) {
+    @Nullable Route routeOf(String path) {
         return routes.get(path);
     }
 
