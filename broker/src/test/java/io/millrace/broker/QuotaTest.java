@@ -169,7 +169,7 @@ class QuotaTest extends SingleBrokerTestBase {
                 .build());
         member.next(response -> response.getAssignment().getPartitionsCount() > 0);
         long waits = fetchWaits();
-        while (fetchWaits() == waits) { // until a fetch of the member has waited in vain
+        while (fetchWaits() == waits) { // until a fetch of the member has timed out
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
         }
 

@@ -150,13 +150,14 @@ class TlsInBrokerTest {
     }
 
     @Test
-    void plaintextHttpIsNotServed() throws Exception {
+    void plaintextHttpGetsAnErrorThatPointsToHttps() throws Exception {
         try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), httpPort())) {
             socket.getOutputStream()
                     .write("GET /ready HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
 
             assertThat(new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII))
-                    .doesNotContain("HTTP");
+                    .startsWith("HTTP/1.1 400 ")
+                    .contains("TLS_REQUIRED", "use https://");
         }
     }
 

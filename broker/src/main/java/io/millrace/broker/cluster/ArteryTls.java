@@ -22,7 +22,7 @@ import scala.Option;
 /**
  * The mutual TLS of the cluster port. Both sides need a broker certificate. Akka's own TLS settings have no effect.
  *
- * <p>An outbound connection to a member's address must reach that member's certificate. Artery does not tell which
+ * <p>An outbound connection to a member's address must reach that member's certificate. Artery does not report which
  * connection a message came from, so an inbound connection is not bound to an id: the holder of any broker certificate
  * can send messages in the name of any broker. Thread-safe.
  */

@@ -69,6 +69,7 @@ record HttpsTransport(
         return Http.get(system)
                 .serverLayer(settings, Optional.of(connection.remoteAddress()))
                 .atop(TLS.create(tls::newServerEngine, TLSClosing.eagerClose()))
+                .atop(PlaintextDetector.layer())
                 .join(socket, Keep.right())
                 .join(handlers.apply(killSwitch))
                 .run(system)
