@@ -72,6 +72,17 @@ class BrokerTlsTest {
     }
 
     @Test
+    void clientAuthorityBelowTheBrokersAuthorityIsRefused() throws IOException {
+        Pem.writeCertificates(
+                files.clientCa,
+                List.of(CA.issueClient("intermediate", FROM, UNTIL).certificate()));
+
+        assertThatThrownBy(files::open)
+                .isInstanceOf(StartupException.class)
+                .hasMessageContaining("could issue broker certificates");
+    }
+
+    @Test
     void cipherSuitesWithoutAeadAreRefused() {
         SSLEngine client = engine(TlsFixture.client(Optional.empty()), "TLSv1.2");
         client.setEnabledCipherSuites(new String[] {"TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256"});
