@@ -19,6 +19,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
+import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
 import java.util.List;
@@ -422,6 +423,9 @@ class ControllerDecisionsTest {
                         new MetadataResult.BrokerIdTaken(1, new Endpoint("h", 2)),
                         new ControllerReply.BrokerIdTaken(1, "h:2")),
                 Map.entry(new MetadataResult.Changed(2), new ControllerReply.Changed(2, 7)),
+                Map.entry(
+                        new MetadataResult.SecurityChangeRejected(SecurityRejection.LAST_SUPER_USER),
+                        new ControllerReply.SecurityChangeRejected(SecurityRejection.LAST_SUPER_USER)),
                 Map.entry(new MetadataResult.Invalid("no"), new ControllerReply.InvalidRequest("no")),
                 Map.entry(
                         new MetadataResult.StaleController(9),
