@@ -46,6 +46,7 @@ class SerialNamesTest {
             controller.unregister-broker leader-directory.ack leader-directory.update metadata-outcome.applied
             metadata-outcome.no-leader metadata-outcome.outcome-unknown metadata-outcome.overloaded
             metadata-outcome.replica-failed metadata.forwarded-proposal partition.status raft.hard-state
+            controller.change-security controller-reply.security-change-rejected
             """;
 
     private static final ActorTestKit KIT =
