@@ -27,7 +27,7 @@ class QuickstartBootstrapTest {
               *broker.Main*) touch "$JAVA_HOME/$$.up"; while sleep 1; do :; done ;;
               *wait-ready*)
                 for a; do
-                  case "$a" in *,*,*) until [ -f "$JAVA_HOME/${a##*,}.up" ]; do sleep 0.05; done ;; esac
+                  case "$a" in [0-9]*,*,*) until [ -f "$JAVA_HOME/${a##*,}.up" ]; do sleep 0.05; done ;; esac
                 done ;;
               *--json) echo '{"highWatermark":0}' ;;
               *'describe quickstart --bootstrap-server'*) echo "${!#}" ;;
