@@ -17,7 +17,7 @@ public final class ExposureCheck {
         List<String> exposed = exposedHosts(settings);
         if (!exposed.isEmpty()) {
             throw new InvalidSettingsException(List.of("security is off, but the broker would listen beyond loopback ("
-                    + String.join(", ", exposed) + "), so anyone who can connect could read, change and delete all"
+                    + String.join(", ", exposed) + "), so any client could read, change and delete all"
                     + " data. Run `millrace security init` and use the settings that it writes, or set"
                     + " millrace.security.allow-insecure = true if the network is trusted"));
         }

@@ -9,7 +9,7 @@ info:
 
     With millrace.security.enabled, the port uses HTTPS, and every request except /ready and /alive needs a password, a
     token or a client certificate. Missing or invalid credentials get status 401, and a denied operation gets 403.
-    Without security, anyone who can connect can read everything and, unless millrace.http.read-only is on, make changes.
+    Without security, any client can read everything and, unless millrace.http.read-only is on, make changes.
 
     Later versions may add fields, and clients must ignore fields that they do not know. Every GET endpoint also
     supports HEAD.
