@@ -22,6 +22,7 @@
     <module>protocol</module>
     <module>partition</module>
     <module>controller</module>
+    <module>kafka-messages</module>
     <module>broker</module>
     <module>client</module>
     <module>cli</module>
@@ -66,7 +67,7 @@
     <jqwik.version>1.9.3</jqwik.version>
     <jazzer.version>0.30.0</jazzer.version>
     <archunit.version>1.4.1</archunit.version>
-    <!-- The Kafka client that tests compare against, and the server that bin/bench starts. -->
+    <!-- The source of kafka-messages, the client in tests, and the server that bin/bench starts. -->
     <kafka.version>4.2.2</kafka.version>
     <nats.version>2.25.3</nats.version>
     <jmh.version>1.37</jmh.version>
@@ -154,6 +155,11 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-controller</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-kafka-messages</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
