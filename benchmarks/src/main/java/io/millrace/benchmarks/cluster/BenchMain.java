@@ -39,7 +39,7 @@ import picocli.CommandLine.Parameters;
         footer = {
             "",
             "Systems: millrace (native protocol), millrace-unflushed (flush.policy=os), millrace-grpc,"
-                    + " millrace-secure (TLS, password, ACLs),"
+                    + " millrace-kafka (Kafka's client), millrace-secure (TLS, password, ACLs),"
                     + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"
                     + " nats-flushed (sync_interval: always; requires nats-server 2.10 or later).",
             "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 1KiB-300p, 100B-1p, 100B-12p (throughput), latency"

@@ -51,7 +51,7 @@ final class DriverMain {
             case MILLRACE_GRPC -> new MillraceLoadClient(bootstrap, Transport.GRPC, true);
             case MILLRACE_SECURE ->
                 new MillraceLoadClient(new BenchUser(serverDirectory).client(bootstrap), Transport.NATIVE, true);
-            case KAFKA -> new KafkaLoadClient(bootstrap, false);
+            case KAFKA, MILLRACE_KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
             case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);
         };

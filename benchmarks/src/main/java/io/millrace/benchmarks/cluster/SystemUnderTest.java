@@ -11,6 +11,10 @@ enum SystemUnderTest {
             ClusterKind.MILLRACE,
             "the same with flush.policy=os: flushing is left to the operating system"),
     MILLRACE_GRPC("millrace-grpc", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, over gRPC"),
+    MILLRACE_KAFKA(
+            "millrace-kafka",
+            ClusterKind.MILLRACE,
+            "the same brokers and fsync as millrace, with the client and settings of kafka"),
     MILLRACE_SECURE(
             "millrace-secure",
             ClusterKind.MILLRACE_SECURE,
