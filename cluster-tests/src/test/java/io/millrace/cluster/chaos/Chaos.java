@@ -42,6 +42,7 @@ final class Chaos implements AutoCloseable {
     private final int partitions;
     private final int consumers;
     private final GroupMembers members;
+    private final KafkaClients kafkaClients;
     private final NetworkProxy network;
     private final ProcessCluster cluster;
     /** Present in a secure run. */
@@ -107,10 +108,15 @@ final class Chaos implements AutoCloseable {
                     cluster.clientPort(id), cluster.httpPort(id), bindPorts[id - 1], bindReplicationPorts[id - 1]));
         }
         this.members = new GroupMembers(directory, cluster.addresses(), caFile, seed);
+        this.kafkaClients = new KafkaClients(directory, cluster.addresses(), caFile);
     }
 
-    /** Runs the fault plan and returns whether all checks passed. */
-    boolean run(int recordsPerSecond, long millis) throws Exception {
+    /**
+     * Runs the fault plan and returns whether all checks passed.
+     *
+     * @param kafka whether Kafka's clients also produce and consume
+     */
+    boolean run(int recordsPerSecond, long millis, boolean kafka) throws Exception {
         log("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
         if (caFile.isPresent()) {
@@ -119,6 +125,9 @@ final class Chaos implements AutoCloseable {
         try (Load load = new Load(cluster.addresses(), caFile, partitions, BROKERS)) {
             if (consumers > 0) {
                 members.start(consumers, partitions);
+            }
+            if (kafka) {
+                kafkaClients.start(BROKERS);
             }
             startNanos = System.nanoTime();
             load.start(recordsPerSecond);
@@ -147,7 +156,7 @@ final class Chaos implements AutoCloseable {
             if (consumers > 0) {
                 members.awaitAll(load.sentByPartition());
             }
-            return report(load, faultsOverNanos);
+            return report(load, faultsOverNanos, kafka ? kafkaClients.finish() : List.of());
         }
     }
 
@@ -309,7 +318,8 @@ final class Chaos implements AutoCloseable {
 
     // Report
 
-    private boolean report(Load load, long faultsOverNanos) throws IOException {
+    private boolean report(Load load, long faultsOverNanos, List<String> kafkaProblems) throws IOException {
+        kafkaProblems.stream().limit(20).forEach(problem -> log("KAFKA CLIENTS: " + problem));
         int problems = 0;
         int records = 0;
         int duplicates = 0;
@@ -356,6 +366,9 @@ final class Chaos implements AutoCloseable {
         boolean group = consumers == 0 || members.report(load.sentByPartition());
         if (problems > 0 || !group) {
             System.out.println("VERDICT: BROKEN, in " + problems + " partitions" + (group ? "" : ", and in the group"));
+        } else if (!kafkaProblems.isEmpty()) {
+            System.out.println("VERDICT: BROKEN, " + kafkaProblems.size() + " problems with Kafka's clients");
+            return false;
         } else if (exits.containsKey(EXIT_OUT_OF_MEMORY)) {
             System.out.println("VERDICT: BROKEN, a broker ran out of memory");
             return false;
@@ -386,6 +399,7 @@ final class Chaos implements AutoCloseable {
     @Override
     public void close() throws IOException {
         members.close();
+        kafkaClients.close();
         cluster.close();
         network.close();
     }

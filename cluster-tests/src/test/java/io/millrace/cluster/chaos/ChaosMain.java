@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 final class ChaosMain {
     private static final String USAGE =
             """
-            Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--secure]
+            Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -26,6 +26,7 @@ final class ChaosMain {
 
               --seed N       seed for the fault schedule, printed at the start (default: random)
               --secure       use TLS and a user with ACLs, and rotate all broker certificates under load
+              --kafka        also run Kafka's VerifiableProducer, and a VerifiableConsumer for each group protocol
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group, on 12 partitions
                              (default: no consumers and 3 partitions)
@@ -39,6 +40,7 @@ final class ChaosMain {
     private int consumers;
     private boolean keep;
     private boolean secure;
+    private boolean kafka;
 
     private ChaosMain() {}
 
@@ -66,6 +68,10 @@ final class ChaosMain {
                 secure = true;
                 continue;
             }
+            if (option.equals("--kafka")) {
+                kafka = true;
+                continue;
+            }
             if (!remaining.hasNext()) {
                 throw new IllegalArgumentException(option + " needs a value");
             }
@@ -88,8 +94,8 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
-        if (secure && failovers > 0) {
-            throw new IllegalArgumentException("--secure cannot be combined with --failovers");
+        if ((secure || kafka) && failovers > 0) {
+            throw new IllegalArgumentException("--secure and --kafka cannot be combined with --failovers");
         }
         Path directory = null;
         boolean passed = false;
@@ -120,11 +126,11 @@ final class ChaosMain {
     private boolean chaos(Path directory) throws Exception {
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
                 + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : "")
-                + (secure ? " --secure" : ""));
+                + (kafka ? " --kafka" : "") + (secure ? " --secure" : ""));
         int partitions = consumers > 0 ? 12 : 3;
         try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed, secure)) {
             closeOnExit(run);
-            return run.run(recordsPerSecond, millis);
+            return run.run(recordsPerSecond, millis, kafka);
         }
     }
 

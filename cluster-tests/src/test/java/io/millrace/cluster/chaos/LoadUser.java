@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** The user of the producers and consumers in a secure run. It has rights only for their topic and group. */
+/** The user of the producers and consumers in a secure run. It has rights only for their topics and groups. */
 final class LoadUser {
     private static final String NAME = "load";
     private static final String PASSWORD = "the password of a test";
@@ -23,11 +23,17 @@ final class LoadUser {
     static void create(ProcessCluster cluster) {
         Principal user = Principal.user(NAME);
         Resource topic = Resource.topic(Load.topic());
+        Resource kafkaTopic = Resource.topic(KafkaClients.TOPIC);
         List<Acl> rules = List.of(
                 Acl.allow(user, Operation.CREATE, topic),
                 Acl.allow(user, Operation.WRITE, topic),
                 Acl.allow(user, Operation.READ, topic),
-                Acl.allow(user, Operation.READ, Resource.group(GroupMembers.GROUP)));
+                Acl.allow(user, Operation.READ, Resource.group(GroupMembers.GROUP)),
+                Acl.allow(user, Operation.CREATE, kafkaTopic),
+                Acl.allow(user, Operation.WRITE, kafkaTopic),
+                Acl.allow(user, Operation.READ, kafkaTopic),
+                Acl.allow(user, Operation.READ, Resource.group(KafkaClients.CLASSIC)),
+                Acl.allow(user, Operation.READ, Resource.group(KafkaClients.KIP_848)));
         try (MillraceClient admin = cluster.client()) {
             admin.security().createUser(NAME, PASSWORD);
             admin.security().createAcls(rules);
@@ -40,6 +46,19 @@ final class LoadUser {
                         () -> admin.security().listAcls().containsAll(rules));
             }
         }
+    }
+
+    /** Returns the properties with which a Kafka client acts as this user. */
+    static String kafkaProperties(Path caFile) {
+        return """
+                security.protocol=SASL_SSL
+                ssl.truststore.type=PEM
+                ssl.truststore.location=%s
+                sasl.mechanism=SCRAM-SHA-256
+                sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \\
+                    username="%s" password="%s";
+                """
+                .formatted(caFile, NAME, PASSWORD);
     }
 
     /** Returns a client of this user, or an anonymous one if there is no CA file. */
