@@ -128,6 +128,11 @@ public final class TestDisk implements Disk {
         }
 
         @Override
+        public void rename(String from, String to) throws IOException {
+            change(() -> storage.rename(from, to));
+        }
+
+        @Override
         public void syncDirectory() throws IOException {
             change(storage::syncDirectory);
         }

@@ -16,11 +16,17 @@ public final class LogCorruptedException extends IOException {
     private final long index;
 
     LogCorruptedException(Storage storage, String file, long position, long index, String detail) {
-        super("The log in " + storage + " is damaged: " + file + " at byte " + position + ", entry " + index + ": "
+        super("The log in " + storage + " is damaged: " + file + " at byte " + position
+                + (index < 0 ? "" : ", entry " + index) + ": "
                 + detail + ". This data had been flushed, so a crash cannot be the cause; check the disk.");
         this.file = file;
         this.position = position;
         this.index = index;
+    }
+
+    /** Reports corruption of a file that has no entries. */
+    LogCorruptedException(Storage storage, String file, long position, String detail) {
+        this(storage, file, position, -1, detail);
     }
 
     public String file() {
@@ -32,7 +38,7 @@ public final class LogCorruptedException extends IOException {
         return position;
     }
 
-    /** Returns the index of the entry expected at that position. */
+    /** Returns the index of the entry expected at that position, or -1 for the compacted log. */
     public long index() {
         return index;
     }

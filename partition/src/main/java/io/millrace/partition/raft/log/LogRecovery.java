@@ -89,6 +89,9 @@ final class LogRecovery {
         if (reset.start().index() > 0 && !hasSnapshotAt(new SegmentHeader(reset.start(), reset.nextOffset(), 0))) {
             throw missingSnapshot(reset.start());
         }
+        if (reset.isDeletion()) {
+            CompactedLogStore.deleteFiles(storage);
+        }
         ResetIntent.removeFiles(storage);
         SegmentWriter first = createSegment(reset.start(), reset.nextOffset());
         ResetIntent.complete(storage);

@@ -52,6 +52,7 @@ public final class SegmentedLog implements Closeable {
     private final OffsetReader offsets;
     private final LogRecovery recovery;
     private final LogReader reader;
+    private final CompactedLogStore compacted;
     private final AtomicBoolean modifying = new AtomicBoolean();
 
     private volatile LogView view;
@@ -77,6 +78,12 @@ public final class SegmentedLog implements Closeable {
         this.durableIndex = view.last().index();
         this.indexedEnd = recovered.indexedEnd();
         this.reader = new LogReader(storage, settings, offsets, () -> this.view);
+        try {
+            this.compacted = CompactedLogStore.recover(storage, view.logStartOffset());
+        } catch (IOException | RuntimeException e) {
+            writer.close();
+            throw e;
+        }
     }
 
     /**
@@ -105,6 +112,7 @@ public final class SegmentedLog implements Closeable {
     /** Deletes the log, in any state, and its directory. The log must not be open. */
     public static void delete(Storage storage) throws IOException {
         ResetIntent.DELETION.persist(storage);
+        CompactedLogStore.deleteFiles(storage); // must not outlive the intent, or a new log would adopt it
         ResetIntent.removeFiles(storage);
         ResetIntent.complete(storage);
         for (String other : storage.list()) {
@@ -133,9 +141,20 @@ public final class SegmentedLog implements Closeable {
         return view.last();
     }
 
-    /** Returns the offset of the first record, even if it has not been appended yet. */
+    /** Returns the offset of the first record in the segments, even if it has not been appended yet. */
     public long logStartOffset() {
         return view.logStartOffset();
+    }
+
+    /** Returns the compacted log, which holds the remaining records of a committed prefix. */
+    public CompactedLogStore compacted() {
+        return compacted;
+    }
+
+    /** Returns the first offset that the compacted log or, if there is none, the segments cover. */
+    public long firstStoredOffset() {
+        long segmentsStart = view.logStartOffset(); // read first: a compacted log is installed before a truncation
+        return compacted.summary().map(CompactedLogSummary::startOffset).orElse(segmentsStart);
     }
 
     /** Returns the offset of the next record to be appended. */
@@ -143,9 +162,9 @@ public final class SegmentedLog implements Closeable {
         return view.nextOffset();
     }
 
-    /** Returns the size on disk, excluding index files and preallocated space. */
+    /** Returns the size on disk, with the compacted log, but excluding index files and preallocated space. */
     public long sizeBytes() {
-        long sum = 0;
+        long sum = compacted.summary().map(CompactedLogSummary::sizeBytes).orElse(0L);
         for (Segment segment : view.segments()) {
             sum += segment.end();
         }
@@ -247,6 +266,7 @@ public final class SegmentedLog implements Closeable {
 
     /**
      * Durably deletes the segments that a snapshot covers. After a crash, the log has either the old or the new start.
+     * A compacted log that ends before the new start is deleted too.
      *
      * @param snapshot a snapshot at a position returned by {@link #prefixTruncationPoint}; ignored if a later snapshot has
      *     replaced that position
@@ -280,11 +300,13 @@ public final class SegmentedLog implements Closeable {
 
     /**
      * Durably deletes all entries and restarts the log after the snapshot. A replica does this when it needs entries
-     * that its peers no longer have. The operation is atomic with respect to crashes.
+     * that its peers no longer have. The operation is atomic with respect to crashes. A compacted log
+     * that ends before the snapshot is deleted first, so install the leader's compacted log before this call.
      */
     public void reset(Snapshot snapshot) throws IOException {
         LogPosition start = snapshot.position();
         modify(() -> {
+            compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
             // Publish an empty log to readers before deleting any file.
             Segment empty = new Segment(new SegmentHeader(start, snapshot.nextOffset(), 0));
             view = new LogView(List.of(empty), start, snapshot.nextOffset(), view.truncationEpoch() + 1);
@@ -370,6 +392,7 @@ public final class SegmentedLog implements Closeable {
             }
         } finally {
             closed = true;
+            compacted.close();
             writer.close();
             reader.closeFiles();
         }
@@ -378,6 +401,7 @@ public final class SegmentedLog implements Closeable {
     /** Closes the log and durably deletes it together with its directory. */
     public void delete() throws IOException {
         closed = true;
+        compacted.close();
         writer.close();
         reader.closeFiles();
         delete(storage);
@@ -589,6 +613,7 @@ public final class SegmentedLog implements Closeable {
         if (dropped == before.segments().size()) {
             return;
         }
+        compacted.beforeRaftLogStartsAt(snapshot.nextOffset());
         SnapshotFile.write(storage, snapshot);
         publish(List.copyOf(before.segments().subList(dropped, before.segments().size())));
         // Delete the oldest segment first, so that a crash never leaves a gap.

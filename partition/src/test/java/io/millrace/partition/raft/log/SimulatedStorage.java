@@ -145,7 +145,8 @@ public final class SimulatedStorage implements Storage {
                 survivors.put(name, chosen);
             }
         }
-        survivors.values().forEach(inode -> inode.crash(random));
+        // A file that was being renamed can survive under both names.
+        survivors.values().stream().distinct().forEach(inode -> inode.crash(random));
         names = survivors;
         durableNames = new TreeMap<>(survivors);
         clearFaults();
@@ -305,6 +306,16 @@ public final class SimulatedStorage implements Storage {
     public synchronized void delete(String name) throws IOException {
         halt();
         names.remove(name);
+    }
+
+    @Override
+    public synchronized void rename(String from, String to) throws IOException {
+        halt();
+        Inode inode = names.remove(from);
+        if (inode == null) {
+            throw new NoSuchFileException(from);
+        }
+        names.put(to, inode);
     }
 
     @Override

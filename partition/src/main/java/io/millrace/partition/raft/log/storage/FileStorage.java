@@ -86,6 +86,11 @@ public final class FileStorage implements Storage {
     }
 
     @Override
+    public void rename(String from, String to) throws IOException {
+        Files.move(directory.resolve(from), directory.resolve(to), StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    @Override
     public void syncDirectory() throws IOException {
         sync(directory);
     }

@@ -31,7 +31,10 @@ public interface Storage {
     /** Deletes a file if it exists. Open handles can still read it. */
     void delete(String name) throws IOException;
 
-    /** Makes all creations and deletions so far durable. */
+    /** Atomically renames a file, replacing any file with the new name. Open handles keep reading their file. */
+    void rename(String from, String to) throws IOException;
+
+    /** Makes all creations, renames and deletions so far durable. */
     void syncDirectory() throws IOException;
 
     /** Removes the directory itself, which must be empty. */
