@@ -65,6 +65,22 @@ final class ControllerDecisions {
             ClusterMetadata metadata,
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
+        ControllerResult result = dispatch(request, metadata, live, weights);
+        if (request instanceof ControllerCommand.Validatable change
+                && change.dryRun()
+                && result instanceof Submit submit) {
+            long index = metadata.appliedIndex();
+            return new Respond(
+                    replyFor(metadata.apply(index + 1, submit.command()).result(), index));
+        }
+        return result;
+    }
+
+    private ControllerResult dispatch(
+            ControllerCommand.Request request,
+            ClusterMetadata metadata,
+            LiveBrokers live,
+            Supplier<ReplicaWeights> weights) {
         if (request instanceof ControllerCommand.CreateTopic create) {
             return createTopic(create, metadata, live, weights);
         }

@@ -302,6 +302,24 @@ class ControllerDecisionsTest {
     }
 
     @Test
+    void dryRunRepliesWithoutSubmitting() {
+        ClusterMetadata metadata = withOrders();
+        Map<String, String> settings = Map.of("retention.ms", "5");
+        var create = new ControllerCommand.CreateTopic("new", 2, 0, List.of(), settings, true, 1, REPLY_TO);
+        var alter = new ControllerCommand.AlterTopic("orders", settings, List.of(), 0, List.of(), true, 1, REPLY_TO);
+
+        assertThat(replyOf(decisions.decide(create, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
+                .isInstanceOfSatisfying(ControllerReply.TopicCreated.class, created -> {
+                    assertThat(created.topic().partitionCount()).isEqualTo(2);
+                    assertThat(created.metadataIndex()).isEqualTo(metadata.appliedIndex());
+                });
+        assertThat(replyOf(decisions.decide(alter, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
+                .isInstanceOfSatisfying(
+                        ControllerReply.TopicAltered.class,
+                        altered -> assertThat(altered.topic().settings()).isEqualTo(settings));
+    }
+
+    @Test
     void deletionTargetsTheCurrentTopicId() {
         assertThat(decisions.decide(
                         new ControllerCommand.DeleteTopic("orders", 0, 1, REPLY_TO),

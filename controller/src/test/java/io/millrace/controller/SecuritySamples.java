@@ -50,6 +50,8 @@ public final class SecuritySamples {
                 new SecurityChange.DeleteAcls(List.of(READ_ORDERS)),
                 new SecurityChange.AlterQuota(
                         Principal.user("a:b"),
-                        new Quota(OptionalLong.of(1L << 40), OptionalLong.empty(), OptionalInt.of(3))));
+                        new Quota(OptionalLong.of(1L << 40), OptionalLong.empty(), OptionalInt.of(3))),
+                new SecurityChange.AlterCredentials(
+                        by("alice"), "alice", List.of(credential("last")), List.of(ScramMechanism.SCRAM_SHA_256)));
     }
 }

@@ -1,6 +1,7 @@
 package io.millrace.broker.api;
 
 import io.millrace.broker.api.admin.AdminApi;
+import io.millrace.broker.api.admin.ClusterAdminApi;
 import io.millrace.broker.api.admin.ClusterApi;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
@@ -51,6 +52,7 @@ public record Apis(
         GroupApi groups,
         ConsumeApi consume,
         AdminApi admin,
+        ClusterAdminApi clusterAdmin,
         ClusterApi cluster,
         InspectionApi inspection,
         SecurityApi security,
@@ -135,9 +137,16 @@ public record Apis(
                 access,
                 backend.topics(),
                 backend.controllerClient(),
-                backend.leaderTransfers(),
                 backend.leaders(),
                 backend.inspection(),
+                timeouts,
+                live);
+        ClusterAdminApi clusterAdmin = new ClusterAdminApi(
+                access,
+                backend.topics(),
+                backend.controllerClient(),
+                backend.leaderTransfers(),
+                backend.leaders(),
                 timeouts,
                 backend.alive(),
                 live);
@@ -177,6 +186,7 @@ public record Apis(
                 groups,
                 consume,
                 admin,
+                clusterAdmin,
                 cluster,
                 inspection,
                 security,

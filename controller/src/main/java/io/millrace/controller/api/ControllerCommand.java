@@ -30,6 +30,11 @@ public sealed interface ControllerCommand extends JacksonSerializable {
         ActorRef<ControllerReply> replyTo();
     }
 
+    /** A request that, in a dry run, changes nothing and gets the reply that it would otherwise get. */
+    sealed interface Validatable extends Request {
+        boolean dryRun();
+    }
+
     /**
      * Creates a topic. Replies: {@link ControllerReply.TopicCreated}, {@link ControllerReply.InvalidTopicName},
      * {@link ControllerReply.InvalidPartitions}, {@link ControllerReply.InvalidReplicationFactor},
@@ -49,12 +54,24 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             int replicationFactor,
             List<List<Integer>> assignment,
             Map<String, String> settings,
+            boolean dryRun,
             long timeoutMillis,
             ActorRef<ControllerReply> replyTo)
-            implements Request {
+            implements Validatable {
         public CreateTopic {
             assignment = assignment.stream().map(List::copyOf).toList();
             settings = Map.copyOf(settings);
+        }
+
+        public CreateTopic(
+                String name,
+                int partitions,
+                int replicationFactor,
+                List<List<Integer>> assignment,
+                Map<String, String> settings,
+                long timeoutMillis,
+                ActorRef<ControllerReply> replyTo) {
+            this(name, partitions, replicationFactor, assignment, settings, false, timeoutMillis, replyTo);
         }
     }
 
@@ -77,13 +94,25 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             List<String> reset,
             int partitions,
             List<List<Integer>> assignment,
+            boolean dryRun,
             long timeoutMillis,
             ActorRef<ControllerReply> replyTo)
-            implements Request {
+            implements Validatable {
         public AlterTopic {
             settings = Map.copyOf(settings);
             reset = List.copyOf(reset);
             assignment = assignment.stream().map(List::copyOf).toList();
+        }
+
+        public AlterTopic(
+                String name,
+                Map<String, String> settings,
+                List<String> reset,
+                int partitions,
+                List<List<Integer>> assignment,
+                long timeoutMillis,
+                ActorRef<ControllerReply> replyTo) {
+            this(name, settings, reset, partitions, assignment, false, timeoutMillis, replyTo);
         }
     }
 
@@ -259,12 +288,22 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             OptionalInt brokerId,
             Map<String, String> settings,
             List<String> reset,
+            boolean dryRun,
             long timeoutMillis,
             ActorRef<ControllerReply> replyTo)
-            implements Request {
+            implements Validatable {
         public AlterBrokerSettings {
             settings = Map.copyOf(settings);
             reset = List.copyOf(reset);
+        }
+
+        public AlterBrokerSettings(
+                OptionalInt brokerId,
+                Map<String, String> settings,
+                List<String> reset,
+                long timeoutMillis,
+                ActorRef<ControllerReply> replyTo) {
+            this(brokerId, settings, reset, false, timeoutMillis, replyTo);
         }
     }
 

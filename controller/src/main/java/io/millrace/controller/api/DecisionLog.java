@@ -32,11 +32,12 @@ public final class DecisionLog {
     /** Returns a short description of a request. */
     public static String describe(ControllerCommand.Request request) {
         if (request instanceof ControllerCommand.CreateTopic create) {
-            return "create topic " + create.name() + ", partitions " + create.partitions() + ", replication factor "
-                    + create.replicationFactor() + (create.assignment().isEmpty() ? "" : ", manual assignment");
+            return (create.dryRun() ? "dry run: " : "") + "create topic " + create.name() + ", partitions "
+                    + create.partitions() + ", replication factor " + create.replicationFactor()
+                    + (create.assignment().isEmpty() ? "" : ", manual assignment");
         }
         if (request instanceof ControllerCommand.AlterTopic alter) {
-            return "alter topic " + alter.name()
+            return (alter.dryRun() ? "dry run: " : "") + "alter topic " + alter.name()
                     + (alter.settings().isEmpty() ? "" : ", " + new TreeMap<>(alter.settings()))
                     + (alter.reset().isEmpty() ? "" : ", reset " + alter.reset())
                     + (alter.partitions() == 0 ? "" : ", partitions " + alter.partitions())
@@ -76,7 +77,7 @@ public final class DecisionLog {
             return (set.dryRun() ? "dry run: " : "") + "broker " + set.brokerId() + ": set state to " + set.state();
         }
         if (request instanceof ControllerCommand.AlterBrokerSettings alter) {
-            return "alter the settings of "
+            return (alter.dryRun() ? "dry run: " : "") + "alter the settings of "
                     + (alter.brokerId().isPresent()
                             ? "broker " + alter.brokerId().getAsInt()
                             : "all brokers")

@@ -6,8 +6,11 @@ import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.security.ScramMechanism;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /**
  * A change to the {@link SecurityMetadata}. It travels unchanged from the broker that serves the request into the
@@ -18,6 +21,7 @@ import java.util.Optional;
     @JsonSubTypes.Type(value = SecurityChange.CreateInitialUsers.class, name = "create-initial-users"),
     @JsonSubTypes.Type(value = SecurityChange.CreateUser.class, name = "create-user"),
     @JsonSubTypes.Type(value = SecurityChange.AlterUser.class, name = "alter-user"),
+    @JsonSubTypes.Type(value = SecurityChange.AlterCredentials.class, name = "alter-credentials"),
     @JsonSubTypes.Type(value = SecurityChange.DeleteUser.class, name = "delete-user"),
     @JsonSubTypes.Type(value = SecurityChange.CreateAcls.class, name = "create-acls"),
     @JsonSubTypes.Type(value = SecurityChange.DeleteAcls.class, name = "delete-acls"),
@@ -80,6 +84,34 @@ public sealed interface SecurityChange {
         @Override
         public String describe() {
             return "alter user " + name;
+        }
+    }
+
+    /**
+     * Changes a user's credentials for single mechanisms, and keeps the others and the super user flag. A user is
+     * created with its first credential, and deleted with its last one.
+     */
+    record AlterCredentials(Requester requester, String name, List<ScramCredential> set, List<ScramMechanism> delete)
+            implements SecurityChange {
+        public AlterCredentials {
+            set = List.copyOf(set);
+            delete = List.copyOf(delete);
+        }
+
+        /** Returns the user after this change, or empty if it has no credentials. */
+        Optional<User> applyTo(Optional<User> user) {
+            NavigableMap<ScramMechanism, ScramCredential> after = new TreeMap<>();
+            user.map(User::credentials).ifPresent(after::putAll);
+            delete.forEach(after::remove);
+            set.forEach(credential -> after.put(credential.mechanism(), credential));
+            return after.isEmpty()
+                    ? Optional.empty()
+                    : Optional.of(new User(name, user.map(User::superUser).orElse(false), after));
+        }
+
+        @Override
+        public String describe() {
+            return "alter the credentials of user " + name;
         }
     }
 

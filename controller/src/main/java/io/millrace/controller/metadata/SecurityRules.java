@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -46,8 +47,21 @@ final class SecurityRules {
             return checkExistingUser(state, alter.requester(), alter.name(), alter.superUser());
         } else if (change instanceof SecurityChange.DeleteUser delete) {
             return checkExistingUser(state, delete.requester(), delete.name(), Optional.of(false));
+        } else if (change instanceof SecurityChange.AlterCredentials alter) {
+            return checkCredentials(state, alter);
         }
         return Optional.empty();
+    }
+
+    private static Optional<SecurityRejection> checkCredentials(
+            SecurityMetadata state, SecurityChange.AlterCredentials alter) {
+        Optional<User> user = state.user(alter.name());
+        if (!user.map(found -> found.credentials().keySet()).orElse(Set.of()).containsAll(alter.delete())) {
+            return Optional.of(SecurityRejection.UNKNOWN_USER);
+        }
+        return alter.applyTo(user).isPresent()
+                ? checkRequester(state, alter.requester(), Principal.user(alter.name()), false)
+                : checkExistingUser(state, alter.requester(), alter.name(), Optional.of(false));
     }
 
     /** @param superUserAfter the status after the change; empty if it stays the same */
@@ -98,6 +112,9 @@ final class SecurityRules {
             users.put(create.user().name(), create.user());
         } else if (change instanceof SecurityChange.AlterUser alter) {
             users.computeIfPresent(alter.name(), (name, user) -> alter.applyTo(user));
+        } else if (change instanceof SecurityChange.AlterCredentials alter) {
+            users.compute(alter.name(), (name, user) -> alter.applyTo(Optional.ofNullable(user))
+                    .orElse(null));
         } else if (change instanceof SecurityChange.DeleteUser delete) {
             users.remove(delete.name());
         } else if (change instanceof SecurityChange.CreateAcls create) {

@@ -27,6 +27,8 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.security.ScramMechanism;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -40,6 +42,8 @@ import org.junit.jupiter.api.Test;
 class SecurityRulesTest {
     private static final MetadataResult CHANGED = new MetadataResult.Changed(1);
     private static final MetadataResult UNCHANGED = new MetadataResult.Changed(0);
+    private static final ScramCredential SHA_512 =
+            ScramCredential.fromSaltedPassword(ScramMechanism.SCRAM_SHA_512, new byte[64], new byte[8], 4_096);
 
     private ClusterMetadata metadata = Samples.cluster(1);
 
@@ -99,6 +103,40 @@ class SecurityRulesTest {
 
         apply(setPassword("admin", "alice"));
         assertThat(metadata.security().user("alice")).contains(User.of("alice", true, List.of(credential("next"))));
+    }
+
+    private static SecurityChange setSha512(String requester, String name) {
+        return new SecurityChange.AlterCredentials(by(requester), name, List.of(SHA_512), List.of());
+    }
+
+    private static SecurityChange deleteCredential(String requester, String name, ScramMechanism mechanism) {
+        return new SecurityChange.AlterCredentials(by(requester), name, List.of(), List.of(mechanism));
+    }
+
+    @Test
+    void settingOneCredentialKeepsTheOtherAndTheSuperUserFlag() {
+        assertThat(apply(setSha512("admin", "admin"))).isEqualTo(CHANGED);
+
+        assertThat(metadata.security().user("admin"))
+                .contains(User.of("admin", true, List.of(credential("salt"), SHA_512)));
+    }
+
+    @Test
+    void userIsCreatedWithItsFirstCredentialAndDeletedWithItsLast() {
+        apply(setSha512("alice", "bob"));
+        assertThat(metadata.security().user("bob")).contains(User.of("bob", false, List.of(SHA_512)));
+        assertRejected(deleteCredential("alice", "bob", ScramMechanism.SCRAM_SHA_256), UNKNOWN_USER);
+
+        apply(deleteCredential("alice", "bob", ScramMechanism.SCRAM_SHA_512));
+        assertThat(metadata.security().user("bob")).isEmpty();
+    }
+
+    @Test
+    void credentialsOfSuperUsersAreProtected() {
+        assertRejected(setSha512("alice", "admin"), SUPER_USER_REQUIRED);
+        assertRejected(setSha512("alice", "ops"), SUPER_USER_REQUIRED);
+        assertRejected(deleteCredential("alice", "admin", ScramMechanism.SCRAM_SHA_256), SUPER_USER_REQUIRED);
+        assertRejected(deleteCredential("admin", "admin", ScramMechanism.SCRAM_SHA_256), LAST_SUPER_USER);
     }
 
     @Test

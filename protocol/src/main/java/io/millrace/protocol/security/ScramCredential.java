@@ -84,6 +84,25 @@ public record ScramCredential(
                     .generateSecret(
                             new PBEKeySpec(password.toCharArray(), salt, iterations, mechanism.keyBytes() * Byte.SIZE))
                     .getEncoded();
+            return fromSaltedPassword(mechanism, salted, salt, iterations);
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException("this JVM does not support " + mechanism.mechanismName(), e);
+        }
+    }
+
+    /**
+     * Returns the credential for a password that the client has already hashed.
+     *
+     * @param salted the value {@code SaltedPassword} of RFC 5802
+     * @throws IllegalArgumentException if a length or the number of iterations is out of range
+     */
+    public static ScramCredential fromSaltedPassword(
+            ScramMechanism mechanism, byte[] salted, byte[] salt, int iterations) {
+        if (salted.length != mechanism.keyBytes()) {
+            throw new IllegalArgumentException("the salted password has " + salted.length + " bytes; it must have "
+                    + mechanism.keyBytes() + " for " + mechanism.mechanismName());
+        }
+        try {
             Mac mac = Mac.getInstance(mechanism.macAlgorithm());
             mac.init(new SecretKeySpec(salted, mechanism.macAlgorithm()));
             byte[] clientKey = mac.doFinal("Client Key".getBytes(UTF_8));

@@ -1,5 +1,6 @@
 /**
- * The operations that describe and change topics, brokers and the cluster: {@code AdminApi} and {@code ClusterApi}.
+ * The operations that describe and change topics, brokers and the cluster: {@code AdminApi},
+ * {@code ClusterAdminApi} and {@code ClusterApi}.
  */
 @NullMarked
 package io.millrace.broker.api.admin;

@@ -50,6 +50,7 @@ import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -60,10 +61,12 @@ import java.util.OptionalInt;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiPredicate;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -316,6 +319,35 @@ public final class InspectionApi {
                     responses.stream().mapToLong(PartitionStatus::sizeBytes).sum();
             return new TopicDisk(name, bytes, byBroker, replicas.size() - responses.size());
         });
+    }
+
+    /**
+     * The contents of this broker's data directory.
+     *
+     * @param freeBytes negative if it is not known yet
+     * @param replicas the replicas that responded, ordered by topic and partition
+     */
+    public record LocalReplicas(Path directory, long freeBytes, List<PartitionStatus> replicas) {}
+
+    /** Returns this broker's replicas of the selected partitions, without the topics that the caller may not see. */
+    public CompletionStage<LocalReplicas> localReplicas(BiPredicate<String, Integer> selected, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        BrokerSettings settings = sources.settings().get();
+        int broker = settings.brokerId();
+        List<ReplicaId> replicas = metadata().topics().values().stream()
+                .filter(topic -> access.visibleTopics(context).test(topic.name()))
+                .flatMap(topic -> IntStream.range(0, topic.partitionCount())
+                        .filter(number -> topic.hasReplicaOn(broker, number) && selected.test(topic.name(), number))
+                        .mapToObj(number -> new ReplicaId(topic.name(), topic.id(), number, broker)))
+                .toList();
+        return sources.inspection()
+                .inspect(replicas, TIMEOUT)
+                .thenApply(statuses -> new LocalReplicas(
+                        settings.dataDir().toAbsolutePath(),
+                        sources.disk().state().freeBytes(),
+                        replicas.stream()
+                                .flatMap(replica -> statuses.getOrDefault(replica, Optional.empty()).stream())
+                                .toList()));
     }
 
     private CompletionStage<SortedMap<Integer, Optional<PartitionStatus>>> inspect(

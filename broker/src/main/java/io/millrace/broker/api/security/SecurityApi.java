@@ -17,6 +17,7 @@ import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.security.ScramMechanism;
 import io.millrace.protocol.v1.AclBinding;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterQuotaResponse;
@@ -45,9 +46,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -55,6 +58,9 @@ import java.util.function.Supplier;
  * controller, and the metadata state machine enforces the rules about super users. Thread-safe.
  */
 public final class SecurityApi {
+    /** With the longest names, this many rules take less than half of an Artery frame. */
+    public static final int ACLS_PER_REQUEST_MAX = 1_000;
+
     private final AccessControl access;
     private final Supplier<SecurityMetadata> metadata;
     private final ControllerClient controller;
@@ -138,6 +144,54 @@ public final class SecurityApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    /**
+     * Sets and deletes a user's credentials for single mechanisms. A user is created with its first credential, and
+     * deleted with its last one. Fails with UNKNOWN_USER if a credential to delete does not exist.
+     */
+    public CompletionStage<Void> alterCredentials(
+            String user, List<ScramCredential> set, List<ScramMechanism> delete, RequestContext context) {
+        Map<String, ?> details = Map.of(
+                "user", user,
+                "set", set.stream().map(one -> one.mechanism().mechanismName()).toList(),
+                "delete", delete.stream().map(ScramMechanism::mechanismName).toList());
+        return changeAccess(context, "alter-credentials", details, () -> {
+            String name = SecurityConversions.userName(user);
+            return submit(new SecurityChange.AlterCredentials(requester(context), name, set, delete), name, context);
+        });
+    }
+
+    /** Returns the number of iterations of each credential, by user name. */
+    public Map<String, Map<ScramMechanism, Integer>> describeCredentials(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        requireEnabled();
+        Map<String, Map<ScramMechanism, Integer>> users = new TreeMap<>();
+        metadata.get().users().forEach((name, user) -> user.credentials()
+                .forEach((mechanism, credential) ->
+                        users.computeIfAbsent(name, first -> new TreeMap<>()).put(mechanism, credential.iterations())));
+        return users;
+    }
+
+    /** Deletes the rules that match a filter, and returns them. If it fails, some of them may have been deleted. */
+    public CompletionStage<List<Acl>> deleteMatchingAcls(Predicate<Acl> filter, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
+        requireEnabled();
+        // The empty change brings the local metadata up to date, so that the filter cannot miss a recent rule.
+        return submit(new SecurityChange.DeleteAcls(List.of()), "", context).thenCompose(current -> {
+            List<Acl> matches = metadata.get().acls().stream().filter(filter).toList();
+            CompletionStage<?> deleted = CompletableFuture.completedFuture(matches);
+            for (int from = 0; from < matches.size(); from += ACLS_PER_REQUEST_MAX) {
+                List<Acl> part = matches.subList(from, Math.min(matches.size(), from + ACLS_PER_REQUEST_MAX));
+                deleted = deleted.thenCompose(previous -> access.audited(
+                        context,
+                        Resource.CLUSTER,
+                        "delete-acls",
+                        Map.of("acls", part.stream().map(Acl::toString).toList()),
+                        () -> submit(new SecurityChange.DeleteAcls(part), "", context)));
+            }
+            return deleted.thenApply(done -> matches);
+        });
+    }
+
     public CompletionStage<CreateAclsResponse> createAcls(CreateAclsRequest request, RequestContext context) {
         return changeAcls(context, "create-acls", request.getAclsList(), SecurityChange.CreateAcls::new)
                 .thenApply(done -> CreateAclsResponse.getDefaultInstance());
@@ -200,6 +254,13 @@ public final class SecurityApi {
         });
     }
 
+    /** Authorizes and validates a request for {@link #alterQuota}, and changes nothing. */
+    public void validateQuota(AlterQuotaRequest request, RequestContext context) {
+        access.require(context, Operation.ALTER_CONFIGS, Resource.CLUSTER);
+        var unusedPrincipal = SecurityConversions.principal(request.getPrincipal());
+        var unusedLimits = SecurityConversions.limits(request);
+    }
+
     public CompletionStage<ListQuotasResponse> listQuotas(ListQuotasRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
         ListQuotasResponse.Builder response = ListQuotasResponse.newBuilder();
@@ -217,7 +278,7 @@ public final class SecurityApi {
             List<AclBinding> bindings,
             Function<List<Acl>, SecurityChange> change) {
         List<String> rules = bindings.stream()
-                .limit(SecurityConversions.ACLS_PER_REQUEST_MAX)
+                .limit(ACLS_PER_REQUEST_MAX)
                 .map(SecurityConversions::auditText)
                 .toList();
         return changeAccess(

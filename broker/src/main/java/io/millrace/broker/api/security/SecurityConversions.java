@@ -25,9 +25,6 @@ import java.util.stream.IntStream;
 
 /** The conversions between the messages of {@code security.proto} and the metadata. Invalid input is an API error. */
 final class SecurityConversions {
-    /** With the longest names, this many rules take less than half of an Artery frame. */
-    static final int ACLS_PER_REQUEST_MAX = 1_000;
-
     private SecurityConversions() {}
 
     static String userName(String name) {
@@ -43,10 +40,11 @@ final class SecurityConversions {
     }
 
     static List<Acl> acls(List<AclBinding> bindings) {
-        if (bindings.isEmpty() || bindings.size() > ACLS_PER_REQUEST_MAX) {
+        if (bindings.isEmpty() || bindings.size() > SecurityApi.ACLS_PER_REQUEST_MAX) {
             throw new ApiError.InvalidRequest(
                             "acls",
-                            "has " + bindings.size() + " rules; a request must have 1 to " + ACLS_PER_REQUEST_MAX)
+                            "has " + bindings.size() + " rules; a request must have 1 to "
+                                    + SecurityApi.ACLS_PER_REQUEST_MAX)
                     .asException();
         }
         return IntStream.range(0, bindings.size())

@@ -77,11 +77,23 @@ public final class ControllerClient {
             List<List<Integer>> assignment,
             Map<String, String> settings,
             Duration timeout) {
+        return create(name, partitions, replicationFactor, assignment, settings, false, timeout);
+    }
+
+    /** Creates a topic, or in a dry run returns the topic that would be created. */
+    public CompletionStage<TopicMetadata> create(
+            String name,
+            int partitions,
+            int replicationFactor,
+            List<List<Integer>> assignment,
+            Map<String, String> settings,
+            boolean dryRun,
+            Duration timeout) {
         return ask(
                         name,
                         timeout,
                         (millis, replyTo) -> new ControllerCommand.CreateTopic(
-                                name, partitions, replicationFactor, assignment, settings, millis, replyTo))
+                                name, partitions, replicationFactor, assignment, settings, dryRun, millis, replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.TopicCreated.class, name, reply).topic());
     }
@@ -98,12 +110,13 @@ public final class ControllerClient {
             List<String> reset,
             int partitions,
             List<List<Integer>> assignment,
+            boolean dryRun,
             Duration timeout) {
         return ask(
                         name,
                         timeout,
                         (millis, replyTo) -> new ControllerCommand.AlterTopic(
-                                name, settings, reset, partitions, assignment, millis, replyTo))
+                                name, settings, reset, partitions, assignment, dryRun, millis, replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.TopicAltered.class, name, reply).topic());
     }
@@ -114,6 +127,12 @@ public final class ControllerClient {
         // since.
         return ask(name, timeout, deletion(name, 0), deletion(name, appliedIndex.getAsLong()))
                 .thenAccept(reply -> expect(ControllerReply.TopicDeleted.class, name, reply));
+    }
+
+    /** Deletes a topic, unless it has been recreated under the same name. */
+    public CompletionStage<Void> delete(TopicMetadata topic, Duration timeout) {
+        return ask(topic.name(), timeout, deletion(topic.name(), topic.id()))
+                .thenAccept(reply -> expect(ControllerReply.TopicDeleted.class, topic.name(), reply));
     }
 
     private static Request deletion(String name, long idMax) {
@@ -196,12 +215,12 @@ public final class ControllerClient {
      * @param brokerId the broker, or empty for all brokers
      */
     public CompletionStage<Boolean> alterBrokerSettings(
-            OptionalInt brokerId, Map<String, String> settings, List<String> reset, Duration timeout) {
+            OptionalInt brokerId, Map<String, String> settings, List<String> reset, boolean dryRun, Duration timeout) {
         return ask(
                         NO_TOPIC,
                         timeout,
-                        (millis, replyTo) ->
-                                new ControllerCommand.AlterBrokerSettings(brokerId, settings, reset, millis, replyTo))
+                        (millis, replyTo) -> new ControllerCommand.AlterBrokerSettings(
+                                brokerId, settings, reset, dryRun, millis, replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
     }

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
 import io.millrace.broker.api.admin.AdminApi;
+import io.millrace.broker.api.admin.ClusterAdminApi;
 import io.millrace.protocol.v1.AdminServicePowerApi;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
@@ -40,12 +41,14 @@ import io.millrace.protocol.v1.UnregisterBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerResponse;
 import java.util.concurrent.CompletionStage;
 
-/** The gRPC codec for {@link AdminApi}. */
+/** The gRPC codec for {@link AdminApi} and {@link ClusterAdminApi}. */
 final class AdminGrpcService implements AdminServicePowerApi {
     private final AdminApi api;
+    private final ClusterAdminApi cluster;
 
-    AdminGrpcService(AdminApi api) {
+    AdminGrpcService(AdminApi api, ClusterAdminApi cluster) {
         this.api = api;
+        this.cluster = cluster;
     }
 
     @Override
@@ -75,77 +78,77 @@ final class AdminGrpcService implements AdminServicePowerApi {
 
     @Override
     public CompletionStage<ReassignmentPlan> reassignPartitions(ReassignPartitionsRequest request, Metadata metadata) {
-        return api.reassignPartitions(request, CallContexts.of(metadata));
+        return cluster.reassignPartitions(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<RebalanceReplicasResponse> rebalanceReplicas(
             RebalanceReplicasRequest request, Metadata metadata) {
-        return api.rebalanceReplicas(request, CallContexts.of(metadata));
+        return cluster.rebalanceReplicas(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<ListReassignmentsResponse> listReassignments(
             ListReassignmentsRequest request, Metadata metadata) {
-        return api.listReassignments(request, CallContexts.of(metadata));
+        return cluster.listReassignments(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<ReassignmentPlan> drainBroker(DrainBrokerRequest request, Metadata metadata) {
-        return api.drainBroker(request, CallContexts.of(metadata));
+        return cluster.drainBroker(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, Metadata metadata) {
-        return api.undrainBroker(request, CallContexts.of(metadata));
+        return cluster.undrainBroker(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, Metadata metadata) {
-        return api.unregisterBroker(request, CallContexts.of(metadata));
+        return cluster.unregisterBroker(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<AlterBrokerConfigResponse> alterBrokerConfig(
             AlterBrokerConfigRequest request, Metadata metadata) {
-        return api.alterBrokerConfig(request, CallContexts.of(metadata));
+        return cluster.alterBrokerConfig(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<DescribeBrokerConfigResponse> describeBrokerConfig(
             DescribeBrokerConfigRequest request, Metadata metadata) {
-        return api.describeBrokerConfig(request, CallContexts.of(metadata));
+        return cluster.describeBrokerConfig(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, Metadata metadata) {
-        return api.listBrokers(request, CallContexts.of(metadata));
+        return cluster.listBrokers(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, Metadata metadata) {
-        return api.listVoters(request, CallContexts.of(metadata));
+        return cluster.listVoters(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<ChangeVoterResponse> addVoter(ChangeVoterRequest request, Metadata metadata) {
-        return api.addVoter(request, CallContexts.of(metadata));
+        return cluster.addVoter(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<ChangeVoterResponse> removeVoter(ChangeVoterRequest request, Metadata metadata) {
-        return api.removeVoter(request, CallContexts.of(metadata));
+        return cluster.removeVoter(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<TransferLeaderResponse> transferLeader(TransferLeaderRequest request, Metadata metadata) {
-        return api.transferLeader(request, CallContexts.of(metadata));
+        return cluster.transferLeader(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<RebalanceLeadersResponse> rebalanceLeaders(
             RebalanceLeadersRequest request, Metadata metadata) {
-        return api.rebalanceLeaders(request, CallContexts.of(metadata));
+        return cluster.rebalanceLeaders(request, CallContexts.of(metadata));
     }
 }

@@ -86,7 +86,8 @@ public final class GrpcServer implements ClientProtocol {
                 ClusterServicePowerApiHandlerFactory.create(new ClusterGrpcService(apis.cluster()), errors, system)));
         methods.addAll(methodsOf(
                 AdminService.description,
-                AdminServicePowerApiHandlerFactory.create(new AdminGrpcService(apis.admin()), errors, system)));
+                AdminServicePowerApiHandlerFactory.create(
+                        new AdminGrpcService(apis.admin(), apis.clusterAdmin()), errors, system)));
         methods.addAll(methodsOf(
                 GroupService.description,
                 GroupServicePowerApiHandlerFactory.create(

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.http;
 import com.google.protobuf.Message;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.AdminApi;
+import io.millrace.broker.api.admin.ClusterAdminApi;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
@@ -55,6 +56,7 @@ final class JsonActions {
 
     static JsonActions create(Apis apis) {
         AdminApi admin = apis.admin();
+        ClusterAdminApi cluster = apis.clusterAdmin();
         GroupApi groups = apis.groups();
         SecurityApi security = apis.security();
         JsonActions actions = new JsonActions(apis.access());
@@ -62,39 +64,42 @@ final class JsonActions {
         actions.add("alter-topic", AlterTopicRequest.getDefaultInstance(), admin::alterTopic);
         actions.add("delete-topic", DeleteTopicRequest.getDefaultInstance(), admin::deleteTopic);
         actions.addForCluster(
-                "transfer-leader", Operation.ALTER, TransferLeaderRequest.getDefaultInstance(), admin::transferLeader);
+                "transfer-leader",
+                Operation.ALTER,
+                TransferLeaderRequest.getDefaultInstance(),
+                cluster::transferLeader);
         actions.addForCluster(
                 "rebalance-leaders",
                 Operation.ALTER,
                 RebalanceLeadersRequest.getDefaultInstance(),
-                admin::rebalanceLeaders);
+                cluster::rebalanceLeaders);
         actions.addForCluster(
                 "reassign-partitions",
                 Operation.ALTER,
                 ReassignPartitionsRequest.getDefaultInstance(),
-                admin::reassignPartitions);
+                cluster::reassignPartitions);
         actions.addForCluster(
                 "rebalance-replicas",
                 Operation.ALTER,
                 RebalanceReplicasRequest.getDefaultInstance(),
-                admin::rebalanceReplicas);
+                cluster::rebalanceReplicas);
         actions.addForCluster(
-                "drain-broker", Operation.ALTER, DrainBrokerRequest.getDefaultInstance(), admin::drainBroker);
+                "drain-broker", Operation.ALTER, DrainBrokerRequest.getDefaultInstance(), cluster::drainBroker);
         actions.addForCluster(
-                "undrain-broker", Operation.ALTER, UndrainBrokerRequest.getDefaultInstance(), admin::undrainBroker);
+                "undrain-broker", Operation.ALTER, UndrainBrokerRequest.getDefaultInstance(), cluster::undrainBroker);
         actions.addForCluster(
                 "unregister-broker",
                 Operation.ALTER,
                 UnregisterBrokerRequest.getDefaultInstance(),
-                admin::unregisterBroker);
-        actions.addForCluster("add-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), admin::addVoter);
+                cluster::unregisterBroker);
+        actions.addForCluster("add-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), cluster::addVoter);
         actions.addForCluster(
-                "remove-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), admin::removeVoter);
+                "remove-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), cluster::removeVoter);
         actions.addForCluster(
                 "alter-broker-config",
                 Operation.ALTER_CONFIGS,
                 AlterBrokerConfigRequest.getDefaultInstance(),
-                admin::alterBrokerConfig);
+                cluster::alterBrokerConfig);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
         actions.addForCluster(
