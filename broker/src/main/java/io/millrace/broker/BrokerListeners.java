@@ -10,6 +10,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.grpc.GrpcServer;
+import io.millrace.broker.listener.kafka.KafkaProtocol;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.broker.listener.net.ClientListener;
 import io.millrace.broker.listener.net.ClientProtocol;
@@ -69,7 +70,8 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
             ActorSystem<?> system, LiveSettings live, Apis apis, Readiness readiness, ClientPortMeters meters) {
         List<ClientProtocol> protocols = List.of(
                 new GrpcServer(system, live, apis, readiness::isReady),
-                new NativeProtocol(apis, live.get(), system.executionContext()));
+                new NativeProtocol(apis, live.get(), system.executionContext()),
+                new KafkaProtocol(apis, live, system.executionContext()));
         registerMeters(meters, protocols);
         clients.connections().setQuota(apis.quotas().connections());
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);

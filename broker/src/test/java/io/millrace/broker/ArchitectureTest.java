@@ -41,6 +41,14 @@ class ArchitectureTest {
             .resideInAnyPackage("io.millrace.protocol.v1", "com.google.protobuf..", "com.google.rpc..");
 
     @ArchTest
+    static final ArchRule ONLY_THE_KAFKA_LISTENER_USES_KAFKA_CLASSES = noClasses()
+            .that()
+            .resideOutsideOfPackage("..broker.listener.kafka..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("io.millrace.shaded.kafka..");
+
+    @ArchTest
     static final ArchRule LISTENERS_SHARE_ONLY_THE_NET_PACKAGE = slices().matching("io.millrace.broker.listener.(*)..")
             .should()
             .notDependOnEachOther()

@@ -40,13 +40,13 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
 
 /** A real broker in this JVM, with gRPC and HTTP on loopback, LevelDB, and logs on disk. */
-final class TestBroker implements AutoCloseable {
+public final class TestBroker implements AutoCloseable {
     private static final long READY_SECONDS_MAX = 60;
 
     /** The super user of a secure broker. */
-    static final String ADMIN = "admin";
+    public static final String ADMIN = "admin";
 
-    static final String ADMIN_PASSWORD = "test-admin-password";
+    public static final String ADMIN_PASSWORD = "test-admin-password";
 
     private final Broker broker;
     private final BrokerSettings settings;
@@ -63,7 +63,7 @@ final class TestBroker implements AutoCloseable {
      * Starts a broker with security. {@link #channel()} and {@link #http} then act as {@link #ADMIN}. A second start in
      * the same directory reuses the data and the certificates.
      */
-    static TestBroker startSecure(Path directory, Map<String, String> overrides) throws Exception {
+    public static TestBroker startSecure(Path directory, Map<String, String> overrides) throws Exception {
         BrokerSettings settings = secureSettings(directory, overrides);
         TestBroker started = new TestBroker(Broker.start(settings), settings);
         started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
@@ -71,7 +71,7 @@ final class TestBroker implements AutoCloseable {
     }
 
     /** Returns the settings of broker 1, with the subdirectories {@code data} and {@code security}. */
-    static BrokerSettings secureSettings(Path directory, Map<String, String> overrides) throws IOException {
+    public static BrokerSettings secureSettings(Path directory, Map<String, String> overrides) throws IOException {
         Path files = directory.resolve("security");
         SecurityDirectory security = Files.exists(files)
                 ? SecurityDirectory.open(files)
@@ -80,28 +80,28 @@ final class TestBroker implements AutoCloseable {
     }
 
     /** Returns the value of an {@code Authorization} header. */
-    static String basic(String user, String password) {
+    public static String basic(String user, String password) {
         return "Basic " + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(StandardCharsets.UTF_8));
     }
 
     /** Returns the files of a secure broker. */
-    SecurityDirectory security() throws IOException {
+    public SecurityDirectory security() throws IOException {
         return SecurityDirectory.open(settings.dataDir().resolveSibling("security"));
     }
 
     /** Returns a client certificate that a secure broker accepts as {@code User:name}. */
-    CertifiedKey issueClient(String name) throws IOException {
+    public CertifiedKey issueClient(String name) throws IOException {
         Instant now = Instant.now();
         return security().authority().issueClient(name, now.minusSeconds(60), now.plus(Duration.ofDays(1)));
     }
 
     /** Returns a client's context that trusts a secure broker. */
-    SSLContext sslContext(Optional<CertifiedKey> certificate) {
+    public SSLContext sslContext(Optional<CertifiedKey> certificate) {
         return TlsStores.context(certificate, authorities());
     }
 
     /** Returns a new channel, with TLS if the broker is secure. It is closed with the broker. */
-    ManagedChannel newChannel(Optional<String> authorization, Optional<CertifiedKey> certificate) {
+    public ManagedChannel newChannel(Optional<String> authorization, Optional<CertifiedKey> certificate) {
         int port = settings.clientListener().address().port();
         ManagedChannelBuilder<?> builder;
         if (settings.security().enabled()) {
@@ -133,19 +133,19 @@ final class TestBroker implements AutoCloseable {
         }
     }
 
-    static TestBroker start(Path directory, Map<String, String> overrides) throws Exception {
+    public static TestBroker start(Path directory, Map<String, String> overrides) throws Exception {
         BrokerSettings settings = settings(directory, overrides);
         TestBroker started = new TestBroker(Broker.start(settings), settings);
         started.broker.whenReady().toCompletableFuture().get(READY_SECONDS_MAX, TimeUnit.SECONDS);
         return started;
     }
 
-    static TestBroker startUnready(BrokerSettings settings) {
+    public static TestBroker startUnready(BrokerSettings settings) {
         return new TestBroker(Broker.start(settings), settings);
     }
 
     /** Waits until the client port and the HTTP port are open. */
-    void awaitServing() throws Exception {
+    public void awaitServing() throws Exception {
         awaitPort(settings.clientListener().address());
         awaitPort(settings.http().address());
     }
@@ -165,7 +165,7 @@ final class TestBroker implements AutoCloseable {
         }
     }
 
-    static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {
+    public static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {
         return settings(Optional.empty(), directory, overrides);
     }
 
@@ -189,7 +189,7 @@ final class TestBroker implements AutoCloseable {
         return SettingsLoader.load(file, Map.of(), all);
     }
 
-    static List<Integer> freePorts(int count) throws IOException {
+    public static List<Integer> freePorts(int count) throws IOException {
         List<ServerSocket> sockets = new ArrayList<>();
         List<Integer> ports = new ArrayList<>();
         for (int i = 0; i < count; i++) {
@@ -203,27 +203,31 @@ final class TestBroker implements AutoCloseable {
         return ports;
     }
 
-    ManagedChannel channel() {
+    public ManagedChannel channel() {
         return channel;
     }
 
-    BrokerSettings settings() {
+    public int clientPort() {
+        return settings.clientListener().address().port();
+    }
+
+    public BrokerSettings settings() {
         return settings;
     }
 
-    Broker broker() {
+    public Broker broker() {
         return broker;
     }
 
-    HttpResponse<String> http(String path) throws Exception {
+    public HttpResponse<String> http(String path) throws Exception {
         return http("GET", path);
     }
 
-    HttpResponse<String> http(String method, String path) throws Exception {
+    public HttpResponse<String> http(String method, String path) throws Exception {
         return http(method, path, defaultAuthorization(), Optional.empty());
     }
 
-    HttpResponse<String> http(
+    public HttpResponse<String> http(
             String method, String path, Optional<String> authorization, Optional<CertifiedKey> certificate)
             throws Exception {
         HttpRequest.Builder request =
@@ -232,12 +236,12 @@ final class TestBroker implements AutoCloseable {
         return httpClient(certificate).send(request.build(), HttpResponse.BodyHandlers.ofString());
     }
 
-    URI httpUri(String path) {
+    public URI httpUri(String path) {
         return URI.create(
                 settings.security().httpScheme() + "://" + settings.http().address() + path);
     }
 
-    HttpClient httpClient(Optional<CertifiedKey> certificate) {
+    public HttpClient httpClient(Optional<CertifiedKey> certificate) {
         return settings.security().enabled()
                 ? HttpClient.newBuilder().sslContext(sslContext(certificate)).build()
                 : HttpClient.newHttpClient();

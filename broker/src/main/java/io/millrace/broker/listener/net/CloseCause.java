@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.partition.net.FrameRejectedException;
 import java.util.Locale;
 
 /** The reason why the broker rejected or closed a client connection. */
@@ -28,8 +29,20 @@ public enum CloseCause {
     MEMORY_LIMIT,
     UNKNOWN_PROTOCOL,
     PROTOCOL_ERROR,
+    /** A Kafka client did not authenticate, or its session has expired. */
+    NOT_AUTHENTICATED,
+    /** A Kafka request failed that cannot have an error response, such as a produce request with acks=0. */
+    REQUEST_FAILED,
     /** A bug in the broker, or a lack of direct memory. */
     INTERNAL_ERROR;
+
+    public static CloseCause of(FrameRejectedException rejected) {
+        return switch (rejected.reason()) {
+            case INVALID_LENGTH -> CloseCause.PROTOCOL_ERROR;
+            case TIMED_OUT -> CloseCause.RECEIVE_TIMEOUT;
+            case EVICTED -> CloseCause.MEMORY_LIMIT;
+        };
+    }
 
     /** Returns the value of the metric label. */
     public String label() {

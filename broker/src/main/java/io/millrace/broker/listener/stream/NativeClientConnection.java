@@ -9,6 +9,8 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionAuthenticator;
+import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.broker.security.Session;
 import io.millrace.partition.net.BoundedFrameDecoder;
 import io.millrace.partition.net.BoundedFrameDecoder.OversizePolicy;
@@ -48,8 +50,8 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     private final int inFlightMax;
     private final long queuedBytesMax;
     private final BoundedFrameDecoder decoder;
-    private final NativeRequestQueue requests;
-    private final NativeResponseWriter responses;
+    private final FrameQueue requests;
+    private final FrameWriter responses;
 
     /** Null until the handshake has succeeded. */
     private volatile @Nullable NativeSession<?> session;
@@ -74,7 +76,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
             Channel channel,
             ClientConnection connection,
             NativeService service,
-            NativeRequestQueue.Shared queues,
+            FrameQueue.Shared queues,
             int inFlightMax) {
         this.channel = channel;
         this.connection = connection;
@@ -84,9 +86,9 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.queuedBytesMax = queues.bytesMax();
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
-        this.requests = new NativeRequestQueue(
-                queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
-        this.responses = new NativeResponseWriter(channel, connection, this::onResponsesWritten);
+        this.requests =
+                new FrameQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
+        this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
     }
 
     /** Returns the decoder that must precede this handler in the pipeline. */
@@ -350,20 +352,12 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
         if (cause instanceof FrameRejectedException rejected) {
-            connection.close(causeOf(rejected), String.valueOf(rejected.getMessage()));
+            connection.close(CloseCause.of(rejected), String.valueOf(rejected.getMessage()));
         } else if (cause instanceof IOException) {
             var unused = context.close(); // The client has reset the connection.
         } else {
             onUnexpected(cause);
         }
-    }
-
-    private static CloseCause causeOf(FrameRejectedException rejected) {
-        return switch (rejected.reason()) {
-            case INVALID_LENGTH -> CloseCause.PROTOCOL_ERROR;
-            case TIMED_OUT -> CloseCause.RECEIVE_TIMEOUT;
-            case EVICTED -> CloseCause.MEMORY_LIMIT;
-        };
     }
 
     /** Thread-safe. */

@@ -4,36 +4,33 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
+import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.broker.listener.net.OpenConnections;
 import io.millrace.protocol.NativeHandshake;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 
 /** The native protocol on the client port. {@code native.proto} specifies it. Thread-safe. */
 public final class NativeProtocol implements ClientProtocol {
     private final NativeService service;
-    private final NativeRequestQueue.Shared queues;
+    private final FrameQueue.Shared queues;
     private final int inFlightMax;
-    private final Set<NativeClientConnection> connections = ConcurrentHashMap.newKeySet();
-    private final CompletableFuture<Void> allClosed = new CompletableFuture<>();
-    private volatile boolean stopping;
+    private final OpenConnections connections = new OpenConnections();
 
     /** Creates the protocol. The executor parses, validates and routes the requests. */
     public NativeProtocol(Apis apis, BrokerSettings settings, Executor executor) {
         this(
                 new NativeApiHandler(apis, settings.requestBytesMax()),
-                new NativeRequestQueue.Shared(
+                new FrameQueue.Shared(
                         executor, settings.clientListener().limits().receiveBytesMax()),
                 settings.clientListener().inFlightRequestsMax());
     }
 
-    NativeProtocol(NativeService service, NativeRequestQueue.Shared queues, int inFlightMax) {
+    NativeProtocol(NativeService service, FrameQueue.Shared queues, int inFlightMax) {
         this.service = service;
         this.queues = queues;
         this.inFlightMax = inFlightMax;
@@ -53,29 +50,13 @@ public final class NativeProtocol implements ClientProtocol {
     public void install(ChannelPipeline pipeline, ClientConnection connection) {
         var handler = new NativeClientConnection(pipeline.channel(), connection, service, queues, inFlightMax);
         pipeline.addLast(new MagicSkipper(), handler.decoder(), handler);
-        connections.add(handler);
-        var unused = pipeline.channel().closeFuture().addListener(closed -> {
-            connections.remove(handler);
-            completeIfDrained();
-        });
-        if (stopping) {
-            handler.stop();
-        }
+        connections.add(pipeline.channel(), handler::stop);
     }
 
     /** The stage completes when all clients have disconnected, because only then have they read their responses. */
     @Override
     public CompletionStage<Void> drain() {
-        stopping = true;
-        connections.forEach(NativeClientConnection::stop);
-        completeIfDrained();
-        return allClosed.minimalCompletionStage();
-    }
-
-    private void completeIfDrained() {
-        if (stopping && connections.isEmpty()) {
-            allClosed.complete(null);
-        }
+        return connections.drain();
     }
 
     /** A handler that discards the four bytes that {@link #matches} has checked, and then removes itself. */

@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.request.RequestParser;
+import io.millrace.broker.listener.net.ResponseFrame;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
@@ -51,7 +52,7 @@ record NativeSession<Q extends Message>(
                 requestBytesMax,
                 true,
                 request -> api.apply(request)
-                        .thenApply(response -> ResponseFrame.of(response.message(), response.onSent())),
+                        .thenApply(response -> NativeFrames.of(response.message(), response.onSent())),
                 (id, error) -> ProduceStreamResponse.newBuilder()
                         .setCorrelationId(id)
                         .setError(error)
@@ -68,7 +69,7 @@ record NativeSession<Q extends Message>(
                 false,
                 request -> {
                     long offset = request.getRequest().getOffset();
-                    return api.apply(request).thenApply(response -> ResponseFrame.ofFetch(response, offset));
+                    return api.apply(request).thenApply(response -> NativeFrames.ofFetch(response, offset));
                 },
                 (id, error) -> FetchStreamResponse.newBuilder()
                         .setCorrelationId(id)
@@ -95,6 +96,6 @@ record NativeSession<Q extends Message>(
     ResponseFrame reject(ByteBuffer start, Error error) throws IOException {
         CodedInputStream in = CodedInputStream.newInstance(start);
         long id = in.readTag() == ID_TAG ? in.readUInt64() : 0;
-        return ResponseFrame.of(errorResponse.apply(id, error), () -> {});
+        return NativeFrames.of(errorResponse.apply(id, error), () -> {});
     }
 }

@@ -7,6 +7,7 @@ import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
+import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.FetchStreamResponse;
@@ -40,7 +41,7 @@ final class EmbeddedNativeServer implements NativeService {
     final ClientConnectionRegistry registry = new ClientConnectionRegistry(
             new PortLimits(1_000, 1_000, IDLE_TIMEOUT, RECEIVE_TIMEOUT, MEMORY_BYTES), Long.MAX_VALUE);
     private final Queue<Runnable> dispatcher = new ArrayDeque<>();
-    final NativeRequestQueue.Shared queues = new NativeRequestQueue.Shared(dispatcher::add, MEMORY_BYTES);
+    final FrameQueue.Shared queues = new FrameQueue.Shared(dispatcher::add, MEMORY_BYTES);
     final NativeProtocol protocol = new NativeProtocol(this, queues, IN_FLIGHT_MAX);
 
     /** The correlation ids of the requests that reached the API, in order. */

@@ -12,6 +12,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.broker.listener.stream.EmbeddedNativeServer.Client;
 import io.millrace.broker.security.authentication.ManualAuthenticator;
 import io.millrace.protocol.v1.ErrorReason;
@@ -146,7 +148,7 @@ class NativeClientConnectionTest {
     @Test
     void requestsThatWaitForTheDispatcherAreBounded() throws IOException {
         int bytes = REQUEST_BYTES_MAX - 50;
-        for (int i = 0; i < MEMORY_BYTES / NativeRequestQueue.BYTES_FULL; i++) {
+        for (int i = 0; i < MEMORY_BYTES / FrameQueue.BYTES_FULL; i++) {
             Client client = open("ProduceStream");
             client.send(produce(1, bytes), produce(2, bytes));
             assertThat(client.config().isAutoRead()).isFalse();
@@ -195,7 +197,7 @@ class NativeClientConnectionTest {
         }
         server.respond(client);
         assertThat(server.unreleasedResponses).isEqualTo(IN_FLIGHT_MAX);
-        assertThat(receiveBytes()).isBetween(60_000L, 2L * NativeResponseWriter.CHUNK_BYTES_MAX);
+        assertThat(receiveBytes()).isBetween(60_000L, 2L * FrameWriter.CHUNK_BYTES_MAX);
 
         client.socketFull = false;
         client.flushOutbound();

@@ -1,4 +1,4 @@
-package io.millrace.broker.listener.stream;
+package io.millrace.broker.listener.net;
 
 import java.nio.ByteBuffer;
 import java.util.Queue;
@@ -12,9 +12,9 @@ import java.util.function.Consumer;
  * The complete requests of one connection that wait for a dispatcher thread. They are handled one at a time, in order.
  * One thread adds requests; the other methods are thread-safe.
  */
-final class NativeRequestQueue {
+public final class FrameQueue {
     /** The size at which the connection stops reading until the dispatcher has caught up. */
-    static final int BYTES_FULL = 4 << 20;
+    public static final int BYTES_FULL = 4 << 20;
 
     /** An estimate of the heap that an empty request occupies. */
     private static final int REQUEST_OVERHEAD_BYTES = 128;
@@ -24,8 +24,8 @@ final class NativeRequestQueue {
      *
      * @param bytes the size of all queued requests
      */
-    record Shared(Executor executor, long bytesMax, AtomicLong bytes) {
-        Shared(Executor executor, long bytesMax) {
+    public record Shared(Executor executor, long bytesMax, AtomicLong bytes) {
+        public Shared(Executor executor, long bytesMax) {
             this(executor, bytesMax, new AtomicLong());
         }
     }
@@ -44,14 +44,14 @@ final class NativeRequestQueue {
      * @param handler handles one request, and must not throw
      * @param onSpaceAvailable called when the queue is no longer full
      */
-    NativeRequestQueue(Shared shared, Consumer<ByteBuffer> handler, Runnable onSpaceAvailable) {
+    public FrameQueue(Shared shared, Consumer<ByteBuffer> handler, Runnable onSpaceAvailable) {
         this.shared = shared;
         this.handler = handler;
         this.onSpaceAvailable = onSpaceAvailable;
     }
 
     /** Adds a request, unless the queues of all connections have reached their limit. */
-    boolean offer(ByteBuffer request) {
+    public boolean offer(ByteBuffer request) {
         long size = sizeOf(request);
         if (shared.bytes().getAndAdd(size) >= shared.bytesMax()) {
             shared.bytes().addAndGet(-size);
@@ -65,7 +65,7 @@ final class NativeRequestQueue {
         return true;
     }
 
-    boolean isFull() {
+    public boolean isFull() {
         return bytes.get() >= BYTES_FULL;
     }
 

@@ -1,7 +1,5 @@
-package io.millrace.broker.listener.stream;
+package io.millrace.broker.listener.net;
 
-import io.millrace.broker.listener.net.ClientConnection;
-import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.partition.raft.log.FileSlice;
 import io.netty.buffer.ByteBuf;
@@ -19,7 +17,7 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The send queue of one native connection. It holds at most one response for each request in flight.
+ * The send queue of one native or Kafka connection. It holds at most one response for each request in flight.
  *
  * <p>Responses wait on the heap, where the API accounts for the large ones. The writer copies them into one direct
  * buffer at a time, so small responses share a system call and a slow client holds little direct memory. While the
@@ -30,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link #send} is thread-safe. Everything else runs on the connection's event loop.
  */
-final class NativeResponseWriter {
-    static final int CHUNK_BYTES_MAX = 128 * 1024;
+public final class FrameWriter {
+    public static final int CHUNK_BYTES_MAX = 128 * 1024;
 
     /** Limits how long one connection can occupy its event loop. */
     private static final int CONSECUTIVE_WRITES_MAX = 16;
@@ -61,14 +59,14 @@ final class NativeResponseWriter {
     private long chargedBytes;
 
     /** Creates a writer that passes the number of completely written responses to {@code onWritten}. */
-    NativeResponseWriter(Channel channel, ClientConnection connection, IntConsumer onWritten) {
+    public FrameWriter(Channel channel, ClientConnection connection, IntConsumer onWritten) {
         this.channel = channel;
         this.connection = connection;
         this.onWritten = onWritten;
     }
 
     /** Queues a response, and releases it when it has been written or the connection is closed. */
-    void send(ResponseFrame response) {
+    public void send(ResponseFrame response) {
         submitted.add(response);
         schedule();
     }
@@ -224,7 +222,7 @@ final class NativeResponseWriter {
     }
 
     /** Releases the queued responses, because the connection is closed. Idempotent. */
-    void close() {
+    public void close() {
         stopWaiting();
         releaseAll(queue);
     }

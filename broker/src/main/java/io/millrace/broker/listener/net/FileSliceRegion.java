@@ -1,4 +1,4 @@
-package io.millrace.broker.listener.stream;
+package io.millrace.broker.listener.net;
 
 import io.millrace.partition.raft.log.FileSlice;
 import io.netty.channel.FileRegion;

@@ -1,0 +1,282 @@
+package io.millrace.broker.listener.kafka;
+
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.sasl.KafkaSession;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.ConnectionAuthenticator;
+import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.broker.listener.net.FrameWriter;
+import io.millrace.broker.security.Session;
+import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.partition.net.BoundedFrameDecoder;
+import io.millrace.partition.net.EventLoops;
+import io.millrace.partition.net.FrameRejectedException;
+import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The server side of one Kafka connection. It decides when each request may start, and ends the connection on shutdown.
+ *
+ * <p>Consecutive produce requests are in flight together, so that they share fsyncs. Any other request is in flight
+ * alone. The connection holds at most one request that cannot start yet, and stops reading until it has started.
+ *
+ * <p>Unless noted otherwise, methods run on the connection's event loop.
+ */
+final class KafkaConnection extends ChannelInboundHandlerAdapter {
+    /** The API key, the version and the correlation id. */
+    static final int HEADER_BYTES_MIN = 8;
+    /** The size limit of a request before authentication. It leaves space for a large token. */
+    static final int UNAUTHENTICATED_BYTES_MAX = 32 << 10;
+
+    private static final long QUEUE_RETRY_MILLIS = 10;
+
+    /** The requests that can wait for a long time. A stopping broker does not finish them. */
+    private static final Set<Short> LONG_POLLS = Set.of(ApiKeys.FETCH.id, ApiKeys.JOIN_GROUP.id, ApiKeys.SYNC_GROUP.id);
+
+    /**
+     * A request whose response has not been written.
+     *
+     * @param trusted whether the request keeps the connection from being idle
+     */
+    private record InFlight(short key, int bytes, boolean trusted) {}
+
+    private final Channel channel;
+    private final ClientConnection connection;
+    private final KafkaService service;
+    private final ConnectionAuthenticator authenticator;
+    private final KafkaSession session = new KafkaSession();
+    private final ReceiveMemoryPool.Account memory;
+    private final BoundedFrameDecoder decoder;
+    private final FrameWriter responses;
+    private final KafkaDispatcher dispatcher;
+    private final FrameQueue requests;
+    /** Whether the client may stay connected without SASL, because it has a certificate or security is off. */
+    private final boolean saslOptional;
+
+    private final Queue<InFlight> inFlight = new ArrayDeque<>();
+    private long inFlightBytes;
+
+    /** The request that cannot start yet. It is charged to {@link #memory}. */
+    private @Nullable ByteBuffer waiting;
+
+    private boolean authenticating;
+    private boolean retryScheduled;
+    /** Whether further requests are discarded. */
+    private boolean stopping;
+
+    KafkaConnection(Channel channel, ClientConnection connection, KafkaService service) {
+        this.channel = channel;
+        this.connection = connection;
+        this.service = service;
+        this.authenticator = new ConnectionAuthenticator(service.authenticator(), connection, channel.eventLoop());
+        this.memory = connection.receiveMemory().open(connection.remoteAddress().getAddress(), this::onEvicted);
+        this.decoder = new BoundedFrameDecoder(
+                connection.receiveMemory(),
+                connection.receiveTimeout(),
+                this::frameBytesMax,
+                BoundedFrameDecoder.OversizePolicy.CLOSE);
+        this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
+        this.dispatcher = new KafkaDispatcher(service, connection, session, memory, responses);
+        this.requests = new FrameQueue(
+                service.queues(), dispatcher::dispatch, () -> EventLoops.run(channel.eventLoop(), this::proceed));
+        this.saslOptional = !service.authenticator().isEnabled()
+                || connection.tlsSession().flatMap(BrokerTls::certificateOf).isPresent();
+    }
+
+    /** Returns the decoder that must precede this handler in the pipeline. */
+    BoundedFrameDecoder decoder() {
+        return decoder;
+    }
+
+    /** An untrusted client can send only small requests, and remains subject to the handshake deadline. */
+    private boolean isTrusted() {
+        return saslOptional || session.isAuthenticated();
+    }
+
+    private int frameBytesMax() {
+        return isTrusted() ? service.produceBytesMax() : UNAUTHENTICATED_BYTES_MAX;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object message) {
+        ByteBuffer frame = (ByteBuffer) message;
+        if (stopping) {
+            return;
+        }
+        if (!tryStart(frame)) {
+            waiting = frame;
+            dispatcher.charge(frame.remaining());
+        }
+        updateReading();
+    }
+
+    /** Returns false if the request must wait. Otherwise it has started, or the connection is closed. */
+    private boolean tryStart(ByteBuffer frame) {
+        int bytes = frame.remaining();
+        if (bytes < HEADER_BYTES_MIN) {
+            dispatcher.fail(CloseCause.PROTOCOL_ERROR, "it sent a Kafka request of only " + bytes + " bytes");
+            return true;
+        }
+        short key = frame.getShort(0);
+        if (key != ApiKeys.PRODUCE.id && bytes > service.requestBytesMax()) {
+            dispatcher.fail(
+                    CloseCause.PROTOCOL_ERROR,
+                    "it sent a Kafka request of " + bytes + " bytes; the limit is " + service.requestBytesMax()
+                            + " (millrace.max-request-size)");
+            return true;
+        }
+        InFlight oldest = inFlight.peek();
+        if (oldest != null && (key != ApiKeys.PRODUCE.id || oldest.key() != key)) {
+            return false;
+        }
+        if (!session.isAuthenticated() && key != ApiKeys.API_VERSIONS.id) {
+            authenticateWithoutSasl();
+            return false;
+        }
+        if (session.isAuthenticated() && !session.isValid()) {
+            dispatcher.fail(CloseCause.NOT_AUTHENTICATED, "its session has expired");
+            return true;
+        }
+        return enqueue(frame, new InFlight(key, bytes, isTrusted()));
+    }
+
+    private boolean enqueue(ByteBuffer frame, InFlight request) {
+        dispatcher.retain();
+        if (!requests.offer(frame)) {
+            dispatcher.release();
+            scheduleRetry();
+            return false;
+        }
+        inFlight.add(request);
+        inFlightBytes += request.bytes();
+        if (request.trusted()) {
+            connection.requestStarted();
+        }
+        return true;
+    }
+
+    /** Kafka has no error for an overloaded broker, so a request waits while the shared queue is full. */
+    private void scheduleRetry() {
+        if (!retryScheduled) {
+            retryScheduled = true;
+            Runnable retry = () -> {
+                retryScheduled = false;
+                proceed();
+            };
+            var unused = channel.eventLoop().schedule(retry, QUEUE_RETRY_MILLIS, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    /** Identifies the client by its certificate, or as anonymous if security is off. */
+    private void authenticateWithoutSasl() {
+        if (authenticating) {
+            return;
+        }
+        authenticating = true;
+        authenticator.authenticate("", new ConnectionAuthenticator.Caller() {
+            @Override
+            public void onAuthenticated(Session authenticated) {
+                // Later, because the request may not be stored as waiting yet.
+                EventLoops.submit(channel.eventLoop(), () -> {
+                    session.set(authenticated);
+                    proceed();
+                });
+            }
+
+            @Override
+            public void onRejected(Throwable cause) {
+                dispatcher.fail(
+                        CloseCause.NOT_AUTHENTICATED,
+                        "it sent a Kafka request without SASL: "
+                                + KafkaErrors.message(service.errors().toApiError(cause)));
+            }
+        });
+    }
+
+    private void onResponsesWritten(int count) {
+        for (int i = 0; i < count; i++) {
+            InFlight request = inFlight.remove();
+            inFlightBytes -= request.bytes();
+            if (request.trusted()) {
+                connection.requestFinished();
+            }
+        }
+        if (stopping && inFlight.isEmpty()) {
+            connection.shutdownOutput(); // A full close could discard the last responses.
+        }
+        proceed();
+    }
+
+    private void proceed() {
+        if (!channel.isOpen()) {
+            return;
+        }
+        ByteBuffer frame = waiting;
+        if (frame != null && (stopping || tryStart(frame))) {
+            waiting = null;
+            memory.release(frame.remaining());
+        }
+        updateReading();
+    }
+
+    private void updateReading() {
+        boolean isFull = inFlight.size() >= service.inFlightMax()
+                || inFlightBytes >= service.inFlightBytesMax()
+                || requests.isFull();
+        // The size limit of the next frame depends on the result of an authentication in flight.
+        if (!stopping && (waiting != null || isFull || (!isTrusted() && !inFlight.isEmpty()))) {
+            decoder.pause();
+        } else {
+            decoder.resume();
+        }
+    }
+
+    /** Discards further requests, and ends the connection after the responses in flight. Thread-safe. */
+    void stop() {
+        EventLoops.run(channel.eventLoop(), () -> {
+            stopping = true;
+            InFlight oldest = inFlight.peek();
+            if (oldest == null || LONG_POLLS.contains(oldest.key())) {
+                var unused = channel.close();
+            } else {
+                proceed();
+            }
+        });
+    }
+
+    /** Called on any thread. */
+    private void onEvicted() {
+        dispatcher.onEvicted();
+    }
+
+    @Override
+    public void channelInactive(ChannelHandlerContext context) {
+        waiting = null;
+        dispatcher.onDisconnected();
+        memory.close();
+        responses.close();
+        context.fireChannelInactive();
+    }
+
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+        if (cause instanceof FrameRejectedException rejected) {
+            connection.close(CloseCause.of(rejected), String.valueOf(rejected.getMessage()));
+        } else if (cause instanceof IOException) {
+            var unused = context.close(); // The client has reset the connection.
+        } else {
+            dispatcher.onUnexpected(cause);
+        }
+    }
+}

@@ -1,0 +1,259 @@
+package io.millrace.broker.listener.kafka;
+
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.ConnectionResources;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.sasl.KafkaSession;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.FrameWriter;
+import io.millrace.broker.listener.net.ResponseFrame;
+import io.millrace.partition.net.ClientText;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.shaded.kafka.common.message.RequestHeaderData;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import io.millrace.shaded.kafka.common.protocol.ApiMessage;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.requests.AbstractRequest;
+import io.millrace.shaded.kafka.common.requests.AbstractResponse;
+import java.nio.ByteBuffer;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The part of a connection that runs off the event loop. It parses each request, starts its handler and encodes the
+ * response. Every request ends in exactly one frame for the writer, even if nothing is sent.
+ *
+ * <p>{@link #dispatch} is called sequentially. The other methods are thread-safe.
+ */
+final class KafkaDispatcher {
+    private static final RateLimitedLog FAILURES = new RateLimitedLog(LoggerFactory.getLogger(KafkaDispatcher.class));
+
+    /** Smaller requests are not charged while their handler runs. A connection has only one, apart from Produce. */
+    private static final int CHARGED_REQUEST_BYTES_MIN = 16 << 10;
+    /** Smaller responses are covered by the writer's estimate. */
+    private static final int CHARGED_RESPONSE_BYTES_MIN = 1 << 10;
+
+    private final KafkaService service;
+    private final ClientConnection connection;
+    private final ReceiveMemoryPool.Account memory;
+    private final ResponseSequencer responses;
+    private final ConnectionResources resources;
+    private final KafkaHandlers connectionHandlers = new KafkaHandlers();
+
+    /** The number of unfinished requests, plus one while the connection is open. */
+    private final AtomicInteger references = new AtomicInteger(1);
+
+    private volatile boolean failed;
+    private volatile boolean disconnected;
+
+    /** Creates a dispatcher that charges large requests and responses to {@code memory}. */
+    KafkaDispatcher(
+            KafkaService service,
+            ClientConnection connection,
+            KafkaSession session,
+            ReceiveMemoryPool.Account memory,
+            FrameWriter writer) {
+        this.service = service;
+        this.connection = connection;
+        this.memory = memory;
+        this.responses = new ResponseSequencer(response -> {
+            if (failed) {
+                response.release(); // An earlier response may be missing.
+            } else {
+                writer.send(response);
+            }
+        });
+        this.resources = new ConnectionResources(
+                service.resources(), RequestContext.of(session, new ConnectionId(connection.remoteAddress())));
+        VersionNegotiation.register(connectionHandlers, service.handlers());
+    }
+
+    /** Announces a request that will be dispatched. */
+    void retain() {
+        references.incrementAndGet();
+    }
+
+    void release() {
+        if (references.decrementAndGet() == 0) {
+            resources.closeWrites();
+        }
+    }
+
+    /** Cancels the reads. The produce requests that have arrived are still handled, as in Kafka. */
+    void onDisconnected() {
+        disconnected = true;
+        resources.closeReads();
+        release();
+    }
+
+    /** Closes the connection, and drops the requests that have not started. */
+    void fail(CloseCause cause, String detail) {
+        failed = true;
+        connection.close(cause, detail);
+    }
+
+    void onUnexpected(Throwable cause) {
+        FAILURES.warn("Closing the client connection from {} after an unexpected error", connection.id(), cause);
+        fail(CloseCause.INTERNAL_ERROR, "a Kafka request failed unexpectedly");
+    }
+
+    /** Handles a frame of at least {@link KafkaConnection#HEADER_BYTES_MIN} bytes. Does not throw. */
+    void dispatch(ByteBuffer frame) {
+        ResponseSequencer.Slot slot = responses.reserve();
+        short keyId = frame.getShort(0);
+        short version = frame.getShort(Short.BYTES);
+        if (failed || (disconnected && keyId != ApiKeys.PRODUCE.id)) {
+            send(slot, null, () -> {});
+            return;
+        }
+        Runnable start;
+        try {
+            start = parse(frame, keyId, version, slot);
+        } catch (RuntimeException e) {
+            String name = ApiKeys.hasId(keyId) ? ApiKeys.forId(keyId).name : "API key " + keyId;
+            String problem = Objects.requireNonNullElse(e.getMessage(), "it is truncated");
+            fail(
+                    CloseCause.PROTOCOL_ERROR,
+                    "it sent an invalid Kafka request (" + name + ", version " + version + "): "
+                            + ClientText.escape(problem, 200));
+            send(slot, null, () -> {});
+            return;
+        }
+        start.run();
+    }
+
+    /** Returns the action that completes the slot. Like Kafka, it ignores bytes after the last field. */
+    private Runnable parse(ByteBuffer frame, short keyId, short version, ResponseSequencer.Slot slot) {
+        KafkaHandlers.Entry api = find(keyId);
+        ApiKeys key = api.key();
+        int correlationId = frame.getInt(2 * Short.BYTES);
+        if (key == ApiKeys.API_VERSIONS && !api.serves(version)) {
+            return () -> send(slot, VersionNegotiation.rejectApiVersions(correlationId, api), () -> {});
+        }
+        boolean isOldProduce = key == ApiKeys.PRODUCE && version >= 0 && version < key.oldestVersion();
+        if (!isOldProduce && !key.isVersionSupported(version)) {
+            throw new IllegalArgumentException(
+                    "the supported versions are " + api.minVersion() + " to " + api.maxVersion());
+        }
+        RequestReader reader = new RequestReader(frame.duplicate());
+        RequestHeaderData header = new RequestHeaderData(reader, key.requestHeaderVersion(version));
+        if (isOldProduce) {
+            ResponseEncoder.Encoded rejection = VersionNegotiation.rejectOldProduce(correlationId, version, reader);
+            return () -> send(slot, rejection, () -> {});
+        }
+        AbstractRequest body = AbstractRequest.parseRequest(key, version, reader).request;
+        // The API accounts for the records of a produce request.
+        long heapBytes = reader.parsedBytes() + (key == ApiKeys.PRODUCE ? 0 : frame.remaining());
+        return () -> start(api, header, body, heapBytes, slot);
+    }
+
+    private KafkaHandlers.Entry find(short keyId) {
+        if (ApiKeys.hasId(keyId)) {
+            ApiKeys key = ApiKeys.forId(keyId);
+            KafkaHandlers.Entry shared = service.handlers().find(key);
+            KafkaHandlers.Entry api = shared == null ? connectionHandlers.find(key) : shared;
+            if (api != null) {
+                return api;
+            }
+        }
+        throw new IllegalArgumentException("the API is not supported");
+    }
+
+    private void start(
+            KafkaHandlers.Entry api,
+            RequestHeaderData header,
+            AbstractRequest body,
+            long heapBytes,
+            ResponseSequencer.Slot slot) {
+        KafkaRequest request = new KafkaRequest(
+                header, resources, service.errors()::toApiError, reason -> fail(CloseCause.REQUEST_FAILED, reason));
+        if (heapBytes >= CHARGED_REQUEST_BYTES_MIN) {
+            if (!charge(heapBytes) && !disconnected) {
+                send(slot, null, () -> {});
+                return;
+            }
+            request.onResponseWritten(() -> memory.release(heapBytes));
+        }
+        CompletionStage<? extends ApiMessage> result;
+        try {
+            result = api.serves(request.version())
+                    ? api.handler().handle(body.data(), request)
+                    : CompletableFuture.completedFuture(errorResponse(body, Errors.UNSUPPORTED_VERSION.exception()));
+        } catch (RuntimeException e) {
+            result = CompletableFuture.failedFuture(e);
+        }
+        var unused = result.whenComplete((response, thrown) -> {
+            ResponseEncoder.Encoded encoded = null;
+            try {
+                ApiMessage message = thrown == null ? response : errorResponse(body, request.error(thrown));
+                if (!request.isResponseOmitted() && !failed && !disconnected) {
+                    encoded = ResponseEncoder.encode(
+                            header.correlationId(), Objects.requireNonNull(message), request.version());
+                }
+            } catch (RuntimeException | OutOfMemoryError e) {
+                onUnexpected(e);
+            }
+            send(slot, encoded, request::markResponseWritten);
+        });
+    }
+
+    private @Nullable ApiMessage errorResponse(AbstractRequest body, ApiError error) {
+        return errorResponse(body, KafkaErrors.of(error).exception(KafkaErrors.message(error)));
+    }
+
+    /** Closes the connection and returns null if the request cannot have a response, as with acks=0. */
+    private @Nullable ApiMessage errorResponse(AbstractRequest body, Throwable error) {
+        AbstractResponse response = body.getErrorResponse(error);
+        if (response == null) {
+            fail(CloseCause.REQUEST_FAILED, "its request with acks=0 failed: " + error.getMessage());
+            return null;
+        }
+        return response.data();
+    }
+
+    private void send(ResponseSequencer.Slot slot, ResponseEncoder.@Nullable Encoded response, Runnable onWritten) {
+        int charged =
+                response == null || response.copiedBytes() < CHARGED_RESPONSE_BYTES_MIN ? 0 : response.copiedBytes();
+        if (charged > 0) {
+            charge(charged);
+        }
+        Runnable onRelease = () -> {
+            if (charged > 0) {
+                memory.release(charged);
+            }
+            onWritten.run();
+            release();
+        };
+        slot.complete(
+                response == null
+                        ? ResponseFrame.omitted(onRelease)
+                        : ResponseFrame.of(response.parts(), null, onRelease));
+    }
+
+    /** Returns false if the connection is closed or was evicted. */
+    boolean charge(long bytes) {
+        if (memory.charge(bytes)) {
+            return true;
+        }
+        onEvicted();
+        return false;
+    }
+
+    void onEvicted() {
+        if (!disconnected) {
+            fail(
+                    CloseCause.MEMORY_LIMIT,
+                    "it has large requests or responses waiting, and millrace.client.receive-memory is used up");
+        }
+    }
+}

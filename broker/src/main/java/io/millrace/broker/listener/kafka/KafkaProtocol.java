@@ -1,0 +1,74 @@
+package io.millrace.broker.listener.kafka;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.listener.kafka.request.ConnectionResources;
+import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.ClientProtocol;
+import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.broker.listener.net.OpenConnections;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelPipeline;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+
+/** The Kafka protocol on the client port. Thread-safe. */
+public final class KafkaProtocol implements ClientProtocol {
+    /** Above Kafka's own limit of 100 MiB, and below the first four bytes of TLS and of every text protocol. */
+    private static final int FIRST_FRAME_BYTES_MAX = 1 << 27;
+
+    /** A connection stops reading at this fraction of the limit at which the API would reject its writes. */
+    private static final int CONNECTION_BYTES_DIVISOR = 4;
+
+    private final KafkaService service;
+    private final OpenConnections connections = new OpenConnections();
+
+    /** Creates the protocol. The executor parses the requests and runs their handlers. */
+    public KafkaProtocol(Apis apis, LiveSettings live, Executor executor) {
+        this(new KafkaService(
+                handlers(apis, live, executor),
+                apis.authenticator(),
+                apis.errors(),
+                new ConnectionResources.Factory(apis.produce()::open, apis.fetch()::open, apis.responseMemory()),
+                new FrameQueue.Shared(
+                        executor, live.get().clientListener().limits().receiveBytesMax()),
+                live.get().clientListener().inFlightRequestsMax(),
+                live.get().clientListener().connectionBytesMax() / CONNECTION_BYTES_DIVISOR,
+                live.get().requestBytesMax()));
+    }
+
+    KafkaProtocol(KafkaService service) {
+        this.service = service;
+    }
+
+    @SuppressWarnings("UnusedVariable")
+    private static KafkaHandlers handlers(Apis apis, LiveSettings live, Executor executor) {
+        KafkaHandlers handlers = new KafkaHandlers();
+        return handlers;
+    }
+
+    @Override
+    public String name() {
+        return "kafka";
+    }
+
+    /** A Kafka connection starts with the size of its first request. */
+    @Override
+    public boolean matches(ByteBuf firstFourBytes) {
+        int size = firstFourBytes.getInt(firstFourBytes.readerIndex());
+        return size >= KafkaConnection.HEADER_BYTES_MIN && size <= FIRST_FRAME_BYTES_MAX;
+    }
+
+    @Override
+    public void install(ChannelPipeline pipeline, ClientConnection connection) {
+        var handler = new KafkaConnection(pipeline.channel(), connection, service);
+        pipeline.addLast(handler.decoder(), handler);
+        connections.add(pipeline.channel(), handler::stop);
+    }
+
+    @Override
+    public CompletionStage<Void> drain() {
+        return connections.drain();
+    }
+}

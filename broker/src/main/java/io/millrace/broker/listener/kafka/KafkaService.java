@@ -1,0 +1,30 @@
+package io.millrace.broker.listener.kafka;
+
+import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.listener.kafka.request.ConnectionResources;
+import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.broker.security.authentication.Authenticator;
+
+/**
+ * What all Kafka connections of a broker share.
+ *
+ * @param inFlightMax the limit on one connection's requests in flight
+ * @param inFlightBytesMax the size of one connection's requests in flight at which it stops reading
+ * @param requestBytesMax the size limit of a request other than Produce
+ */
+record KafkaService(
+        KafkaHandlers handlers,
+        Authenticator authenticator,
+        ExceptionMapper errors,
+        ConnectionResources.Factory resources,
+        FrameQueue.Shared queues,
+        int inFlightMax,
+        long inFlightBytesMax,
+        int requestBytesMax) {
+
+    /** Leaves space for a batch that is too large, so that its producer gets an error instead of a disconnect. */
+    int produceBytesMax() {
+        return (int) Math.min(Integer.MAX_VALUE, 2L * requestBytesMax);
+    }
+}

@@ -1,0 +1,82 @@
+package io.millrace.broker.listener.kafka;
+
+import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
+import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData;
+import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData.ApiVersion;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** The ApiVersions API, and the responses to versions that Kafka's message classes cannot parse. */
+final class VersionNegotiation {
+    private static final short API_VERSIONS_MAX = 4;
+
+    private VersionNegotiation() {}
+
+    /** Adds ApiVersions to the first table. It advertises the APIs of both tables. */
+    static void register(KafkaHandlers ofConnection, KafkaHandlers shared) {
+        ofConnection.add(ApiKeys.API_VERSIONS, 0, API_VERSIONS_MAX, ApiVersionsRequestData.class, (data, request) -> {
+            ApiVersionsResponseData response = new ApiVersionsResponseData();
+            for (KafkaHandlers handlers : List.of(shared, ofConnection)) {
+                handlers.entries().forEach(entry -> response.apiKeys().add(advertised(entry)));
+            }
+            return CompletableFuture.completedFuture(response);
+        });
+    }
+
+    /** Older versions of librdkafka do not compress unless Produce is advertised from version 0 (KAFKA-18659). */
+    private static ApiVersion advertised(KafkaHandlers.Entry entry) {
+        return new ApiVersion()
+                .setApiKey(entry.key().id)
+                .setMinVersion(entry.key() == ApiKeys.PRODUCE ? 0 : entry.minVersion())
+                .setMaxVersion(entry.maxVersion());
+    }
+
+    /** Returns a version 0 response with the range that the client can retry with (KIP-511). */
+    static ResponseEncoder.Encoded rejectApiVersions(int correlationId, KafkaHandlers.Entry apiVersions) {
+        ApiVersionsResponseData response =
+                new ApiVersionsResponseData().setErrorCode(Errors.UNSUPPORTED_VERSION.code());
+        response.apiKeys().add(advertised(apiVersions));
+        return ResponseEncoder.encode(correlationId, response, (short) 0);
+    }
+
+    /**
+     * Returns UNSUPPORTED_VERSION for each partition of a produce request of version 0 to 2.
+     *
+     * @param body positioned after the request header
+     * @throws RuntimeException if the request is malformed, or has acks=0 and so cannot have a response
+     */
+    static ResponseEncoder.Encoded rejectOldProduce(int correlationId, short version, RequestReader body) {
+        if (body.readShort() == 0) {
+            throw new IllegalArgumentException("the oldest supported version is 3");
+        }
+        body.readInt(); // the timeout
+        ByteBuf out = Unpooled.buffer().writeInt(correlationId);
+        int topics = body.readInt();
+        out.writeInt(topics);
+        for (int topic = 0; topic < topics; topic++) {
+            ByteBuffer name = body.readByteBuffer(body.readShort());
+            int partitions = body.readInt();
+            out.writeShort(name.remaining()).writeBytes(name).writeInt(partitions);
+            for (int partition = 0; partition < partitions; partition++) {
+                out.writeInt(body.readInt())
+                        .writeShort(Errors.UNSUPPORTED_VERSION.code())
+                        .writeLong(-1);
+                body.readRecords(body.readInt());
+                if (version >= 2) {
+                    out.writeLong(-1); // the log append time
+                }
+            }
+        }
+        if (version >= 1) {
+            out.writeInt(0); // the throttle time
+        }
+        return ResponseEncoder.Encoded.of(ByteBuffer.wrap(ByteBufUtil.getBytes(out)));
+    }
+}

@@ -1,0 +1,71 @@
+package io.millrace.broker.listener.kafka.request;
+
+import io.millrace.broker.api.fetch.ReadContext;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.produce.WriteContext;
+import io.millrace.broker.api.request.RequestContext;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** The API contexts of one connection. Each is opened when a request first needs it. Thread-safe. */
+public final class ConnectionResources {
+    /** The parts of the API that open the contexts. */
+    public record Factory(
+            Function<RequestContext, WriteContext> writes,
+            BiFunction<RequestContext, ResponseMemoryPool.Account, ReadContext> reads,
+            ResponseMemoryPool responseMemory) {}
+
+    private final Factory factory;
+    private final RequestContext caller;
+    private final ResponseMemoryPool.Account responseMemory;
+    private @Nullable WriteContext writes;
+    private @Nullable ReadContext reads;
+
+    public ConnectionResources(Factory factory, RequestContext caller) {
+        this.factory = factory;
+        this.caller = caller;
+        this.responseMemory = factory.responseMemory().open(caller.connection().key());
+    }
+
+    RequestContext caller() {
+        return caller;
+    }
+
+    ResponseMemoryPool.Account responseMemory() {
+        return responseMemory;
+    }
+
+    synchronized WriteContext writes() {
+        if (writes == null) {
+            writes = factory.writes().apply(caller);
+        }
+        return writes;
+    }
+
+    synchronized ReadContext reads() {
+        if (reads == null) {
+            reads = factory.reads().apply(caller, responseMemory);
+        }
+        return reads;
+    }
+
+    /** Cancels the reads and releases the response memory, because the connection is closed. */
+    public void closeReads() {
+        responseMemory.close();
+        ReadContext opened;
+        synchronized (this) {
+            opened = reads;
+        }
+        if (opened != null) {
+            opened.close();
+        }
+    }
+
+    /** Closes the write context. Call it after the last request has completed. */
+    public synchronized void closeWrites() {
+        if (writes != null) {
+            writes.close();
+        }
+    }
+}

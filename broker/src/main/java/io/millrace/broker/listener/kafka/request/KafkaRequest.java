@@ -1,0 +1,111 @@
+package io.millrace.broker.listener.kafka.request;
+
+import io.millrace.broker.api.fetch.ReadContext;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.produce.WriteContext;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.error.ApiError;
+import io.millrace.shaded.kafka.common.message.RequestHeaderData;
+import java.net.InetSocketAddress;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** The header of a request, and its handler's access to the connection. Thread-safe. */
+public final class KafkaRequest {
+    private final RequestHeaderData header;
+    private final ConnectionResources resources;
+    private final Function<Throwable, ApiError> errors;
+    private final Consumer<String> closer;
+    private final CompletableFuture<Void> written = new CompletableFuture<>();
+    private volatile boolean responseOmitted;
+
+    /**
+     * Creates a request.
+     *
+     * @param errors converts and counts a failure
+     * @param closer closes the connection
+     */
+    public KafkaRequest(
+            RequestHeaderData header,
+            ConnectionResources resources,
+            Function<Throwable, ApiError> errors,
+            Consumer<String> closer) {
+        this.header = header;
+        this.resources = resources;
+        this.errors = errors;
+        this.closer = closer;
+    }
+
+    public short version() {
+        return header.requestApiVersion();
+    }
+
+    /** Returns the unescaped client id, which is empty if the client sent none. */
+    public String clientId() {
+        return Objects.requireNonNullElse(header.clientId(), "");
+    }
+
+    public InetSocketAddress clientAddress() {
+        return context().connection().remoteAddress();
+    }
+
+    /** Returns the caller, without a deadline. */
+    public RequestContext context() {
+        return resources.caller();
+    }
+
+    /** Returns the caller with the timeout from a request. A value that is not positive selects the default. */
+    public RequestContext context(long timeoutMillis) {
+        return timeoutMillis > 0 ? context().withTimeoutMillis(timeoutMillis) : context();
+    }
+
+    /** Returns the connection's writes. They continue after a disconnect, because acks=0 clients do not wait. */
+    public WriteContext writes() {
+        return resources.writes();
+    }
+
+    /** Returns the connection's reads, which a disconnect cancels. */
+    public ReadContext reads() {
+        return resources.reads();
+    }
+
+    /** Returns the account of {@link #reads}, which a disconnect closes. */
+    public ResponseMemoryPool.Account responseMemory() {
+        return resources.responseMemory();
+    }
+
+    /** Runs an action once, when the response has been written, omitted or discarded. It must not block. */
+    public void onResponseWritten(Runnable action) {
+        var unused = written.thenRun(action);
+    }
+
+    /** Sends no response, as for acks=0. The request is still in flight until the handler's stage completes. */
+    public void omitResponse() {
+        responseOmitted = true;
+    }
+
+    /**
+     * Closes the connection now. Requests that have not started are dropped.
+     *
+     * @param reason for the log; text from the client must already be escaped
+     */
+    public void closeConnection(String reason) {
+        closer.accept(reason);
+    }
+
+    /** Converts a failure to its error, and counts it. An unexpected exception is logged. */
+    public ApiError error(Throwable thrown) {
+        return errors.apply(thrown);
+    }
+
+    public boolean isResponseOmitted() {
+        return responseOmitted;
+    }
+
+    /** Runs the actions of {@link #onResponseWritten}. Only the connection calls this. */
+    public void markResponseWritten() {
+        written.complete(null);
+    }
+}

@@ -1,0 +1,42 @@
+package io.millrace.broker.listener.kafka.sasl;
+
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.Session;
+import io.millrace.protocol.security.Principal;
+import org.jspecify.annotations.Nullable;
+
+/** The identity of a Kafka connection. Re-authentication replaces its credentials. Thread-safe. */
+public final class KafkaSession implements Session {
+    private volatile @Nullable Session current;
+
+    public boolean isAuthenticated() {
+        return current != null;
+    }
+
+    public void set(Session authenticated) {
+        current = authenticated;
+    }
+
+    private Session current() {
+        Session session = current;
+        if (session == null) {
+            throw new ApiError.NotAuthenticated("the connection has not authenticated").asException();
+        }
+        return session;
+    }
+
+    @Override
+    public Principal principal() {
+        return current().principal();
+    }
+
+    @Override
+    public String mechanism() {
+        return current().mechanism();
+    }
+
+    @Override
+    public void checkValid() {
+        current().checkValid();
+    }
+}

@@ -1,0 +1,5 @@
+/** The authentication of Kafka connections, with SASL or a client certificate. Start with {@code KafkaSession}. */
+@NullMarked
+package io.millrace.broker.listener.kafka.sasl;
+
+import org.jspecify.annotations.NullMarked;
