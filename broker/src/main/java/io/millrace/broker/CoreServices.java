@@ -14,10 +14,11 @@ import io.millrace.broker.cluster.SingletonWatchdog;
 import io.millrace.broker.cluster.SplitWatchdog;
 import io.millrace.broker.cluster.controller.LoadReporter;
 import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.coordinator.group.GroupCoordinatorManager;
-import io.millrace.broker.coordinator.group.GroupCoordinatorSettings;
+import io.millrace.broker.coordinator.group.GroupCoordinator;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.GroupStateMachine;
+import io.millrace.broker.coordinator.runtime.CoordinatorManager;
+import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
 import io.millrace.broker.replicas.LocalReplicaHost;
 import io.millrace.broker.replicas.ReplicaManager;
 import io.millrace.broker.routing.BrokerReachability;
@@ -82,7 +83,7 @@ final class CoreServices {
                 GROUP_MEMBERS_MAX,
                 settings.groupOffsetsRetention().toMillis(),
                 settings.raft().staleLeaderMillisMax());
-        ActorRef<LeaderObserved> leaderObserver = startGroupCoordinators();
+        ActorRef<LeaderObserved> leaderObserver = startCoordinators();
         startDiskMonitors();
         this.replicas = new LocalReplicaHost(
                 shared.liveSettings(), resources.dataDirectory(), shared.metadata(), shared.liveness(), leaderObserver);
@@ -142,19 +143,19 @@ final class CoreServices {
     }
 
     /** Returns the actor to which the local replicas report leader changes. */
-    private ActorRef<LeaderObserved> startGroupCoordinators() {
-        GroupCoordinatorSettings coordinatorSettings = new GroupCoordinatorSettings(
-                groupLimits,
-                AssignorRegistry.discover(),
+    private ActorRef<LeaderObserved> startCoordinators() {
+        CoordinatorSettings coordinatorSettings = new CoordinatorSettings(
                 shared.metadata(),
-                resources.authorizer(shared.metadata()::current),
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
-                LocalReplicaHost.GROUPS_SEGMENT_BYTES);
-        ActorRef<GroupCoordinatorManager.Command> coordinators = context.spawn(
-                GroupCoordinatorManager.create(leaderDirectory, coordinatorSettings), "group-coordinators");
+                CoordinatorSettings.Limits.withCheckpointBytes(LocalReplicaHost.GROUPS_SEGMENT_BYTES),
+                (topic, reason) -> {});
+        GroupCoordinator groups = new GroupCoordinator(
+                groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
+        ActorRef<CoordinatorManager.Command> coordinators = context.spawn(
+                CoordinatorManager.create(leaderDirectory, List.of(groups), coordinatorSettings), "coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
-            coordinators.tell(new GroupCoordinatorManager.Observed(observed));
+            coordinators.tell(new CoordinatorManager.Observed(observed));
             return Behaviors.same();
         });
         return context.spawn(forwarder, "leader-observer");

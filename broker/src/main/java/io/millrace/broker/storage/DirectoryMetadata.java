@@ -28,7 +28,7 @@ record DirectoryMetadata(
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt,
         @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured) {
-    static final int FORMAT_VERSION = 4;
+    static final int FORMAT_VERSION = 5;
 
     DirectoryMetadata {
         configuredVoters = new TreeSet<>(configuredVoters);

@@ -161,7 +161,7 @@ class DataDirectoryTest {
                 .hasMessageContaining("damaged");
         assertThat(Files.readString(metadataFile)).hasSize(good.length() / 2);
 
-        Files.writeString(metadataFile, good.replace("\"formatVersion\" : 4", "\"formatVersion\" : 2"));
+        Files.writeString(metadataFile, good.replace("\"formatVersion\" : 5", "\"formatVersion\" : 2"));
         assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContaining("format version 2");

@@ -87,6 +87,7 @@ class PartitionActorTest {
                 ref(leader)
                         .tell(new PartitionCommand.ProduceInTerm(
                                 term,
+                                PartitionCommand.ProduceInTerm.NO_PREDECESSOR,
                                 new PartitionCommand.Produce(
                                         term, ReplicaGroup.batch("of " + term), 1, replies.getRef())));
             }

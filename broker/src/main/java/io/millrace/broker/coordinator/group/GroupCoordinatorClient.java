@@ -7,21 +7,20 @@ import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.GroupTable;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.coordinator.runtime.CoordinatorClient;
+import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.Authorizer;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
-import io.millrace.protocol.Bytes;
-import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -40,16 +39,8 @@ import java.util.function.Supplier;
 
 /** A client that routes requests to the group coordinators on any broker. Thread-safe. */
 public final class GroupCoordinatorClient {
-    /**
-     * Never change this. A group's coordinator is determined by the partition count that the topic was created with.
-     */
-    private static final int PARTITIONS = 8;
-
-    private static final int REPLICATION_FACTOR = 3;
-
-    private final Supplier<ClusterMetadata> metadata;
+    private final CoordinatorClient<GroupCommand, GroupReply> coordinators;
     private final PartitionGateway gateway;
-    private final ControllerClient controllerClient;
     private final GroupStateMachine.Limits limits;
 
     /**
@@ -62,9 +53,9 @@ public final class GroupCoordinatorClient {
             PartitionGateway gateway,
             ControllerClient controllerClient,
             GroupStateMachine.Limits limits) {
-        this.metadata = metadata;
+        this.coordinators = new CoordinatorClient<>(
+                TopicName.GROUPS, GroupCoordinator.MESSAGES, metadata, gateway, controllerClient);
         this.gateway = gateway;
-        this.controllerClient = controllerClient;
         this.limits = limits;
     }
 
@@ -87,9 +78,13 @@ public final class GroupCoordinatorClient {
         long deadline = gateway.nowMillis() + timeoutMillis;
         return topic(command, timeoutMillis)
                 .thenCompose(existing -> existing.isPresent()
-                        ? send(existing.get(), coordinatorOf(group, existing.get()), command, maxWaitMillis, deadline)
-                        : CompletableFuture.completedFuture(
-                                decideWithoutGroups(command).reply()))
+                        ? send(
+                                existing.get(),
+                                CoordinatorClient.partitionOf(group, existing.get()),
+                                command,
+                                maxWaitMillis,
+                                deadline)
+                        : CompletableFuture.completedFuture(replyWithoutGroups(command)))
                 .thenApply(reply -> unwrapReply(reply, responseType));
     }
 
@@ -100,18 +95,18 @@ public final class GroupCoordinatorClient {
     /**
      * Lists the groups of some coordinators.
      *
-     * @param coordinators selects the partitions of {@code __groups} to query
+     * @param selected selects the partitions of {@code __groups} to query
      */
-    CompletionStage<List<CoordinatorGroups>> list(Predicate<PartitionKey> coordinators, long timeoutMillis) {
+    CompletionStage<List<CoordinatorGroups>> list(Predicate<PartitionKey> selected, long timeoutMillis) {
         CompletionStage<List<CoordinatorGroups>> all = CompletableFuture.completedFuture(new ArrayList<>());
-        TopicMetadata topic = metadata.get().topic(TopicName.GROUPS).orElse(null);
+        TopicMetadata topic = coordinators.topic().orElse(null);
         if (topic == null) {
             return all;
         }
         long deadline = gateway.nowMillis() + timeoutMillis;
         Map<Integer, CompletionStage<GroupReply>> requests = new TreeMap<>();
         for (int i = 0; i < topic.partitionCount(); i++) {
-            if (coordinators.test(new PartitionKey(topic.id(), i))) {
+            if (selected.test(new PartitionKey(topic.id(), i))) {
                 requests.put(i, send(topic, i, new GroupCommand.ListGroups(), 0, deadline));
             }
         }
@@ -128,14 +123,10 @@ public final class GroupCoordinatorClient {
 
     /** Returns the group's partition of {@code __groups}, or -1 if this broker does not know the topic yet. */
     public int coordinatorPartition(String group) {
-        return metadata.get()
-                .topic(TopicName.GROUPS)
-                .map(topic -> coordinatorOf(group, topic))
+        return coordinators
+                .topic()
+                .map(topic -> CoordinatorClient.partitionOf(group, topic))
                 .orElse(-1);
-    }
-
-    private static int coordinatorOf(String group, TopicMetadata topic) {
-        return KeyPartitioner.forKey(Bytes.wrap(group.getBytes(StandardCharsets.UTF_8)), topic.partitionCount());
     }
 
     private static <T extends GroupReply> T unwrapReply(GroupReply reply, Class<T> responseType) {
@@ -147,87 +138,34 @@ public final class GroupCoordinatorClient {
 
     private CompletionStage<GroupReply> send(
             TopicMetadata topic, int partition, GroupCommand command, long maxWaitMillis, long deadlineMillis) {
-        long now = gateway.nowMillis();
-        // End the wait before the deadline, so that the client gets an unchanged assignment instead of a timeout.
-        long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
-        PartitionRequest request = new PartitionRequest.Coordinate(
-                GroupJson.encode(command), now + wait, isRepeatable(command), isChange(command));
-        return gateway.send(new PartitionTarget(topic.name(), topic.id(), partition), request, deadlineMillis)
-                .response()
-                .handle((reply, thrown) -> {
-                    if (thrown != null) {
-                        throw toCoordinatorError(thrown);
-                    }
-                    return GroupJson.decodeReply(((PartitionReply.Coordinated) reply).response());
-                });
+        return coordinators.send(topic, partition, command, kindOf(command), maxWaitMillis, deadlineMillis);
     }
 
-    private static boolean isRepeatable(GroupCommand command) {
-        return !(command instanceof GroupCommand.Delete)
-                && !(command instanceof GroupCommand.Commit commit && commit.allowRewind());
-    }
-
-    private static boolean isChange(GroupCommand command) {
-        return !(command instanceof GroupCommand.FetchOffsets
+    private static CommandKind kindOf(GroupCommand command) {
+        if (command instanceof GroupCommand.FetchOffsets
                 || command instanceof GroupCommand.ListGroups
-                || command instanceof GroupCommand.Describe);
-    }
-
-    private static RuntimeException toCoordinatorError(Throwable thrown) {
-        Throwable cause = ApiException.unwrap(thrown);
-        if (cause instanceof ApiException known) {
-            if (known.error() instanceof ApiError.NoLeader) {
-                return new ApiError.CoordinatorUnavailable("the group's coordinator could not be reached in time")
-                        .asException();
-            } else if (known.error() instanceof ApiError.ReplicaFailed failed) {
-                return new ApiError.CoordinatorUnavailable(failed.problem()).asException();
-            }
-            return known;
+                || command instanceof GroupCommand.Describe) {
+            return CommandKind.READ;
         }
-        return new IllegalStateException(cause);
+        return command instanceof GroupCommand.Delete
+                        || (command instanceof GroupCommand.Commit commit && commit.allowRewind())
+                ? CommandKind.WRITE
+                : CommandKind.IDEMPOTENT_WRITE;
     }
 
-    /** Returns the decision of a coordinator without groups, which is correct while the groups topic does not exist. */
-    private GroupStateMachine.Decision decideWithoutGroups(GroupCommand command) {
-        return new GroupStateMachine(new GroupTable(), AssignorRegistry.builtIn(), limits, 0).handle(command, 0);
+    /** Returns the reply of a coordinator without groups, which is correct while the groups topic does not exist. */
+    private GroupReply replyWithoutGroups(GroupCommand command) {
+        return new GroupStateMachine(new GroupTable(), AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0)
+                .handle(command, 0)
+                .reply();
     }
 
     private CompletionStage<Optional<TopicMetadata>> topic(GroupCommand command, long timeoutMillis) {
-        ClusterMetadata known = metadata.get();
-        Optional<TopicMetadata> existing = known.topic(TopicName.GROUPS);
         boolean createsGroup = command instanceof GroupCommand.Commit
                 || (command instanceof GroupCommand.Heartbeat heartbeat && heartbeat.epoch() == 0);
-        if (existing.isPresent() || !createsGroup) {
-            return CompletableFuture.completedFuture(existing);
-        }
-        // The controller adds replicas when the cluster grows.
-        int replicas = Math.min(REPLICATION_FACTOR, known.knownBrokers().size());
-        return controllerClient
-                .create(
-                        TopicName.GROUPS,
-                        PARTITIONS,
-                        replicas,
-                        List.of(),
-                        Map.of("retention.ms", "unlimited", "retention.bytes", "unlimited"),
-                        Duration.ofMillis(timeoutMillis))
-                .handle((created, thrown) -> {
-                    // If another request created the topic first, the local metadata may have it by now.
-                    Optional<TopicMetadata> now = thrown == null
-                            ? Optional.of(created)
-                            : metadata.get().topic(TopicName.GROUPS);
-                    if (now.isEmpty() && thrown != null) {
-                        throw creationError(thrown);
-                    }
-                    return now;
-                });
-    }
-
-    private static RuntimeException creationError(Throwable thrown) {
-        Throwable cause = ApiException.unwrap(thrown);
-        return cause instanceof ApiException known
-                ? new ApiError.CoordinatorUnavailable("the groups topic is being created: " + known.error())
-                        .asException()
-                : new IllegalStateException(cause);
+        return createsGroup
+                ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)
+                : CompletableFuture.completedFuture(coordinators.topic());
     }
 
     // Descriptions with log end offsets.

@@ -2,12 +2,7 @@
  * Consumer group coordinators, and the client through which the listeners reach them. Start with
  * {@code GroupCoordinator}.
  *
- * <pre>
- *  listener ──▶ GroupCoordinatorClient ── RequestRouter ──▶ GroupCoordinator ── GroupStateMachine (package state)
- *                                                              │ loads once, then writes, within one Raft term
- *                                                              ▼
- *                                                           PartitionActor of __groups
- * </pre>
+ * <p>The coordinator is the {@code GroupStateMachine} of package {@code state}, run by {@code coordinator.runtime}.
  *
  * <p>The hash of a group's name selects a partition of the internal topic {@code __groups}, and the leader of that
  * partition coordinates the group. The topic is created on first use. It holds coordinator records; obsolete ones are

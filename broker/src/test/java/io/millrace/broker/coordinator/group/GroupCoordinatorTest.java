@@ -17,6 +17,8 @@ import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.coordinator.runtime.CoordinatorActor;
+import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.Authorizer;
@@ -84,18 +86,20 @@ class GroupCoordinatorTest {
     }
 
     private void start() {
-        coordinator = KIT.spawn(GroupCoordinator.create(
+        coordinator = KIT.spawn(CoordinatorActor.create(
+                new GroupCoordinator(
+                        new GroupStateMachine.Limits(100, 10, 1_000_000_000L, 2_000),
+                        AssignorRegistry.builtIn(),
+                        Authorizer.ALLOW_ALL),
                 REPLICA,
                 TERM,
                 partition.ref(),
-                new GroupCoordinatorSettings(
-                        new GroupStateMachine.Limits(100, 10, 1_000_000_000L, 2_000),
-                        AssignorRegistry.builtIn(),
+                new CoordinatorSettings(
                         view,
-                        Authorizer.ALLOW_ALL,
                         () -> nowMillis,
                         () -> 0,
-                        checkpointBytes),
+                        new CoordinatorSettings.Limits(checkpointBytes, 1, 16 << 20, 100),
+                        (topic, reason) -> {}),
                 ready::incrementAndGet));
     }
 
@@ -112,8 +116,8 @@ class GroupCoordinatorTest {
     }
 
     private long send(GroupCommand command, long waitMillis) {
-        coordinator.tell(
-                new PartitionCommand.Coordinate(++lastRequest, GroupJson.encode(command), waitMillis, client.ref()));
+        coordinator.tell(new PartitionCommand.Coordinate(
+                ++lastRequest, GroupCoordinator.MESSAGES.encodeCommand(command), waitMillis, client.ref()));
         return lastRequest;
     }
 
@@ -155,7 +159,7 @@ class GroupCoordinatorTest {
     private <T extends GroupReply> T expectResponse(long request, Class<T> type) {
         PartitionReply.Coordinated reply = client.expectMessageClass(PartitionReply.Coordinated.class);
         assertThat(reply.requestId()).isEqualTo(request);
-        return type.cast(GroupJson.decodeReply(reply.response()));
+        return type.cast(GroupCoordinator.MESSAGES.decodeReply(reply.response()));
     }
 
     private GroupReply.Assigned join(String member) {
@@ -185,7 +189,7 @@ class GroupCoordinatorTest {
     void logLineIncludesTermAndReplica() {
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
         lines.start();
-        Logger logger = (Logger) LoggerFactory.getLogger(GroupCoordinator.class);
+        Logger logger = (Logger) LoggerFactory.getLogger(CoordinatorActor.class);
         logger.addAppender(lines);
         startEmpty();
         join("a");
@@ -222,7 +226,7 @@ class GroupCoordinatorTest {
     @Test
     void changeToManyGroupsIsSplitIntoSeveralWrites() {
         checkpointBytes = 1 << 30;
-        int partitions = 1_000;
+        int partitions = 5_000;
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
         topics.put("t", new TopicMetadata("t", 7, new UUID(0, 1), 1, Collections.nCopies(partitions, List.of(1))));
         CaughtUpView.change(

@@ -114,8 +114,14 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * Appends records only if the replica is still the leader in this term. Otherwise nothing is written and the reply
      * is {@link PartitionReply.NotLeader}. This lets a coordinator that decides based on the log's contents exclude
      * writes by another leader in between.
+     *
+     * @param predecessorId the request id of the sender's previous write if that is still in flight, otherwise
+     *     {@link #NO_PREDECESSOR}. If the replica rejected that write, it rejects this one too, with
+     *     {@link PartitionReply.Overloaded}.
      */
-    record ProduceInTerm(long term, Produce produce) implements Local {}
+    record ProduceInTerm(long term, long predecessorId, Produce produce) implements Local {
+        public static final long NO_PREDECESSOR = -1;
+    }
 
     /**
      * Declares that records before this offset are no longer needed. Whole segments are deleted, as with retention.

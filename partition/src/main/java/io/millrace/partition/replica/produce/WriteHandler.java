@@ -39,7 +39,8 @@ public final class WriteHandler {
     /** A live view of the replica. */
     public interface Replica {
         /** Returns why the replica has stopped, or null while it is running. */
-        @Nullable String problem();
+        @Nullable
+        String problem();
 
         /** Returns whether a full disk is the only reason it stopped. */
         boolean isOutOfSpace();
@@ -86,6 +87,8 @@ public final class WriteHandler {
     private int inSync;
     /** The last value reported to the metrics. */
     private long queuedBytes;
+    /** The request id of the coordinator's last write, if it was accepted. */
+    private long lastAcceptedInTermId = PartitionCommand.ProduceInTerm.NO_PREDECESSOR;
 
     public WriteHandler(
             Replica replica,
@@ -110,6 +113,10 @@ public final class WriteHandler {
     // Requests
 
     public void write(Produce produce) {
+        write(produce, () -> {});
+    }
+
+    private void write(Produce produce, Runnable onAccepted) {
         String problem = replica.problem();
         if (replica.isOutOfSpace()) {
             produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
@@ -126,6 +133,7 @@ public final class WriteHandler {
         } else if (!proposals.offer(produce)) {
             produce.replyTo().tell(new PartitionReply.Overloaded(produce.requestId(), settings.queueBytesMax()));
         } else {
+            onAccepted.run();
             load.produced(produce.sizeBytes());
             propose();
         }
@@ -133,10 +141,15 @@ public final class WriteHandler {
     }
 
     public void write(PartitionCommand.ProduceInTerm message) {
+        Produce produce = message.produce();
         if (replica.isServing() && replica.term() != message.term()) {
-            respondNotLeader(message.produce());
+            respondNotLeader(produce);
+        } else if (message.predecessorId() != PartitionCommand.ProduceInTerm.NO_PREDECESSOR
+                && message.predecessorId() != lastAcceptedInTermId) {
+            produce.replyTo().tell(new PartitionReply.Overloaded(produce.requestId(), settings.queueBytesMax()));
         } else {
-            write(message.produce());
+            lastAcceptedInTermId = PartitionCommand.ProduceInTerm.NO_PREDECESSOR;
+            write(produce, () -> lastAcceptedInTermId = produce.requestId());
         }
     }
 

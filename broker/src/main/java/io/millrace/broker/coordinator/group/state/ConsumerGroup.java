@@ -16,6 +16,7 @@ public final class ConsumerGroup {
     private final String name;
     private long epoch;
     private long emptyMillis;
+    private boolean damaged;
     private final SortedMap<String, Member> members = new TreeMap<>();
     private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
 
@@ -36,6 +37,8 @@ public final class ConsumerGroup {
             offsets.put(updated.partition(), updated.committed());
         } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
             offsets.remove(removed.partition());
+        } else if (record instanceof CoordinatorRecord.GroupDamaged) {
+            damaged = true;
         } else {
             throw new IllegalStateException("unexpected record: " + record);
         }
@@ -45,6 +48,9 @@ public final class ConsumerGroup {
     List<CoordinatorRecord> records() {
         List<CoordinatorRecord> records = new ArrayList<>();
         records.add(new CoordinatorRecord.GroupRecord(name, epoch, emptyMillis));
+        if (damaged) {
+            records.add(new CoordinatorRecord.GroupDamaged(name));
+        }
         members.forEach((id, member) -> records.add(new CoordinatorRecord.MemberRecord(name, id, member)));
         offsets.forEach(
                 (partition, committed) -> records.add(new CoordinatorRecord.OffsetRecord(name, partition, committed)));
@@ -57,6 +63,15 @@ public final class ConsumerGroup {
 
     public long epoch() {
         return epoch;
+    }
+
+    boolean isDamaged() {
+        return damaged;
+    }
+
+    /** Returns whether the group has no members. */
+    boolean isEmpty() {
+        return members.isEmpty();
     }
 
     long emptyMillis() {

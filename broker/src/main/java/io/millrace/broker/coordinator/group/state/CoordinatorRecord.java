@@ -20,6 +20,9 @@ public sealed interface CoordinatorRecord {
     /** A tombstone for a group, including its members and offsets. */
     record GroupTombstone(String group) implements CoordinatorRecord {}
 
+    /** The mark of a group that has lost a record. The group rejects its clients until it is deleted. */
+    record GroupDamaged(String group) implements CoordinatorRecord {}
+
     record MemberRecord(String group, String memberId, Member member) implements CoordinatorRecord {}
 
     record MemberTombstone(String group, String memberId) implements CoordinatorRecord {}

@@ -1,9 +1,12 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.coordinator.runtime.Decision;
+import io.millrace.broker.coordinator.runtime.StateChange;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** A builder that collects the records of one decision of a {@link GroupStateMachine}. */
 final class DecisionBuilder {
@@ -12,6 +15,9 @@ final class DecisionBuilder {
     private final Map<String, Long> epochs = new HashMap<>();
     /** The records by key. Only the last record for each key is written. */
     private final Map<Object, CoordinatorRecord> records = new LinkedHashMap<>();
+
+    private final Map<Object, StateChange.Completion<GroupReply>> completions = new LinkedHashMap<>();
+    private Optional<Decision.Deferral> deferral = Optional.empty();
 
     DecisionBuilder(GroupTable table, long nowMillis) {
         this.table = table;
@@ -34,8 +40,22 @@ final class DecisionBuilder {
         records.put(key, record);
     }
 
-    GroupStateMachine.Decision build(GroupReply reply) {
-        return new GroupStateMachine.Decision(List.copyOf(records.values()), reply);
+    /** Supplies the reply for a deferred request, if one waits. A later call for the same key replaces the reply. */
+    void complete(Object waitKey, GroupReply reply) {
+        completions.put(waitKey, new StateChange.Completion<>(waitKey, reply));
+    }
+
+    /** Defers the response to the command. Its reply is sent only if the wait ends without a completion. */
+    void defer(Object waitKey, long waitMillisMax) {
+        deferral = Optional.of(new Decision.Deferral(waitKey, waitMillisMax));
+    }
+
+    Optional<Decision.Deferral> deferral() {
+        return deferral;
+    }
+
+    StateChange<CoordinatorRecord, GroupReply> build() {
+        return new StateChange<>(List.copyOf(records.values()), List.copyOf(completions.values()));
     }
 
     private static Object keyOf(CoordinatorRecord record) {

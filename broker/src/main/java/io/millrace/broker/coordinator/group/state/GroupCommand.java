@@ -12,6 +12,9 @@ import java.util.Set;
  * must never be renamed.
  */
 public sealed interface GroupCommand {
+    /** Returns the name of the group, or an empty string if the command is for all groups. */
+    String group();
+
     /**
      * Joins the group (epoch 0), or renews the session and reports the owned partitions. Returns
      * {@link GroupReply.Assigned} or an error.
@@ -50,7 +53,12 @@ public sealed interface GroupCommand {
     record FetchOffsets(String group, String memberId, long epoch) implements GroupCommand {}
 
     /** Lists the coordinator's groups. Returns {@link GroupReply.Listed}. */
-    record ListGroups() implements GroupCommand {}
+    record ListGroups() implements GroupCommand {
+        @Override
+        public String group() {
+            return "";
+        }
+    }
 
     /** Describes a group. Returns {@link GroupReply.Described} or an error. */
     record Describe(String group) implements GroupCommand {}

@@ -9,7 +9,7 @@ import java.util.TreeMap;
 
 /** The groups of one coordinator, which are the result of applying its log. */
 public final class GroupTable {
-    private final SortedMap<String, ConsumerGroup> groups = new TreeMap<>();
+    private final TreeMap<String, ConsumerGroup> groups = new TreeMap<>();
 
     /**
      * Applies a record. Accepts records in any state, because a truncated log may start in the middle of a group's
@@ -39,6 +39,10 @@ public final class GroupTable {
 
     public Optional<ConsumerGroup> group(String name) {
         return Optional.ofNullable(groups.get(name));
+    }
+
+    Optional<String> nameAfter(String name) {
+        return Optional.ofNullable(groups.higherKey(name));
     }
 
     @Override

@@ -100,6 +100,15 @@ public final class TopicsSnapshot {
         return Optional.ofNullable(byId.get(id));
     }
 
+    /** Returns the names of the partitions' topics, by id. Deleted topics are omitted. */
+    SortedMap<Long, String> names(Iterable<PartitionKey> partitions) {
+        SortedMap<Long, String> names = new TreeMap<>();
+        for (PartitionKey partition : partitions) {
+            withId(partition.topicId()).ifPresent(topic -> names.put(topic.id(), topic.name()));
+        }
+        return names;
+    }
+
     boolean isDeleted(PartitionKey partition) {
         return partition.topicId() <= asOf && !byId.containsKey(partition.topicId());
     }

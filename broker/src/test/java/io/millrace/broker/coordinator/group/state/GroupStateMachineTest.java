@@ -3,8 +3,10 @@ package io.millrace.broker.coordinator.group.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.Authorizer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -28,7 +30,8 @@ class GroupStateMachineTest {
     private GroupStateMachine newMachine() {
         GroupTable table = new GroupTable();
         committed.records().forEach(table::apply);
-        GroupStateMachine fresh = new GroupStateMachine(table, AssignorRegistry.builtIn(), LIMITS, now);
+        GroupStateMachine fresh =
+                new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, LIMITS, now);
         fresh.topicsChanged(topics, now).records().forEach(committed::apply);
         return fresh;
     }
@@ -43,7 +46,7 @@ class GroupStateMachineTest {
     }
 
     private GroupReply handle(GroupCommand command) {
-        GroupStateMachine.Decision decision = machine.handle(command, now);
+        Decision<CoordinatorRecord, GroupReply> decision = machine.handle(command, now);
         decision.records().forEach(committed::apply);
         assertThat(machine.table()).isEqualTo(committed);
         return decision.reply();

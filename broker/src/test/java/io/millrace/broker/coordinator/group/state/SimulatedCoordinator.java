@@ -1,6 +1,9 @@
 package io.millrace.broker.coordinator.group.state;
 
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.runtime.Decision;
+import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.security.Authorizer;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
@@ -9,7 +12,7 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * A model of {@code GroupCoordinator} around the real {@link GroupStateMachine}. It responds only after a decision is
+ * A model of {@code CoordinatorActor} around the real {@link GroupStateMachine}. It responds only after a decision is
  * committed. The owning simulation writes the pending records.
  */
 final class SimulatedCoordinator {
@@ -43,6 +46,7 @@ final class SimulatedCoordinator {
         machine = new GroupStateMachine(
                 table,
                 AssignorRegistry.builtIn(),
+                Authorizer.ALLOW_ALL,
                 new GroupStateMachine.Limits(100, 100, 7 * 24 * 3_600_000L, DEPOSED_MILLIS_MAX),
                 since);
     }
@@ -51,10 +55,10 @@ final class SimulatedCoordinator {
     void tick(TopicsSnapshot now) {
         if (!now.hasSameTopics(topics)) {
             topics = now;
-            decide(machine.topicsChanged(now, clock.getAsLong()), reply -> {});
+            record(machine.topicsChanged(now, clock.getAsLong()));
         }
         if (machine.nextDeadlineMillis().orElse(Long.MAX_VALUE) <= clock.getAsLong()) {
-            decide(machine.expire(clock.getAsLong()), reply -> {});
+            record(machine.expire(clock.getAsLong()));
         }
     }
 
@@ -62,7 +66,11 @@ final class SimulatedCoordinator {
         decide(machine.handle(withBug(command), clock.getAsLong()), replyTo);
     }
 
-    private void decide(GroupStateMachine.Decision decision, Consumer<GroupReply> replyTo) {
+    private void record(StateChange<CoordinatorRecord, GroupReply> change) {
+        decide(new Decision<>(change, new GroupReply.Done(), Optional.empty()), reply -> {});
+    }
+
+    private void decide(Decision<CoordinatorRecord, GroupReply> decision, Consumer<GroupReply> replyTo) {
         Runnable respond = () -> replyTo.accept(decision.reply());
         if (bug == InjectedBug.RESPONDS_BEFORE_COMMIT) {
             respond.run();

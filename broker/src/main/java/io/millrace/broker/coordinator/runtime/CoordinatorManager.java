@@ -1,8 +1,7 @@
-package io.millrace.broker.coordinator.group;
+package io.millrace.broker.coordinator.runtime;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
-import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -12,21 +11,17 @@ import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.protocol.TopicName;
-import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
 /**
- * An actor that runs a coordinator for each locally led partition of {@code __groups}. Leader observations pass through
- * it before they reach the leader directory. For such a partition it delays the observation until the coordinator is
- * ready, and then publishes the coordinator as the leader's address.
+ * An actor that runs a coordinator for each locally led partition of a coordinator's topic. Leader observations pass
+ * through it before they reach the leader directory. For such a partition it delays the observation until the
+ * coordinator is ready, and then publishes the coordinator as the leader's address.
  */
-public final class GroupCoordinatorManager extends AbstractBehavior<GroupCoordinatorManager.Command> {
-    private static final Duration RESTART_DELAY_MIN = Duration.ofMillis(200);
-    private static final Duration RESTART_DELAY_MAX = Duration.ofSeconds(10);
-
+public final class CoordinatorManager extends AbstractBehavior<CoordinatorManager.Command> {
     public sealed interface Command {}
 
     /** A leader observation from a local replica. */
@@ -35,21 +30,26 @@ public final class GroupCoordinatorManager extends AbstractBehavior<GroupCoordin
     private record Ready(LeaderObserved observed, ActorRef<ReplicaMessage> coordinator) implements Command {}
 
     private final ActorRef<LeaderDirectory.Command> directory;
-    private final GroupCoordinatorSettings settings;
+    private final CoordinatorSettings settings;
+    private final Map<String, CoordinatorType<?, ?, ?>> typesByTopic = new HashMap<>();
     private final Map<ReplicaId, ActorRef<ReplicaMessage>> coordinators = new HashMap<>();
 
     public static Behavior<Command> create(
-            ActorRef<LeaderDirectory.Command> directory, GroupCoordinatorSettings settings) {
-        return Behaviors.setup(context -> new GroupCoordinatorManager(context, directory, settings));
+            ActorRef<LeaderDirectory.Command> directory,
+            List<CoordinatorType<?, ?, ?>> types,
+            CoordinatorSettings settings) {
+        return Behaviors.setup(context -> new CoordinatorManager(context, directory, types, settings));
     }
 
-    private GroupCoordinatorManager(
+    private CoordinatorManager(
             ActorContext<Command> context,
             ActorRef<LeaderDirectory.Command> directory,
-            GroupCoordinatorSettings settings) {
+            List<CoordinatorType<?, ?, ?>> types,
+            CoordinatorSettings settings) {
         super(context);
         this.directory = directory;
         this.settings = settings;
+        types.forEach(type -> typesByTopic.put(type.topic(), type));
     }
 
     @Override
@@ -62,7 +62,8 @@ public final class GroupCoordinatorManager extends AbstractBehavior<GroupCoordin
 
     private Behavior<Command> onObserved(Observed message) {
         LeaderObserved observed = message.observed();
-        if (!observed.replica().topic().equals(TopicName.GROUPS)) {
+        CoordinatorType<?, ?, ?> type = typesByTopic.get(observed.replica().topic());
+        if (type == null) {
             directory.tell(new LeaderDirectory.Observed(observed));
             return this;
         }
@@ -71,27 +72,24 @@ public final class GroupCoordinatorManager extends AbstractBehavior<GroupCoordin
             getContext().stop(before);
         }
         if (observed.leaderRef().isPresent()) {
-            startCoordinator(observed, observed.leaderRef().get());
+            startCoordinator(type, observed, observed.leaderRef().get());
         } else {
             directory.tell(new LeaderDirectory.Observed(observed));
         }
         return this;
     }
 
-    private void startCoordinator(LeaderObserved observed, ActorRef<PartitionCommand> partition) {
+    private void startCoordinator(
+            CoordinatorType<?, ?, ?> type, LeaderObserved observed, ActorRef<PartitionCommand> partition) {
         ActorRef<Command> self = getContext().getSelf();
-        Behavior<ReplicaMessage> coordinator = Behaviors.setup(context -> GroupCoordinator.create(
+        Behavior<ReplicaMessage> coordinator = Behaviors.setup(context -> CoordinatorActor.create(
+                type,
                 observed.replica(),
                 observed.term(),
                 partition,
                 settings,
                 () -> self.tell(new Ready(observed, context.getSelf()))));
-        coordinators.put(
-                observed.replica(),
-                getContext()
-                        .spawnAnonymous(Behaviors.supervise(coordinator)
-                                .onFailure(SupervisorStrategy.restartWithBackoff(
-                                        RESTART_DELAY_MIN, RESTART_DELAY_MAX, 0.2))));
+        coordinators.put(observed.replica(), getContext().spawnAnonymous(coordinator));
     }
 
     private Behavior<Command> onReady(Ready message) {

@@ -1,29 +1,33 @@
-package io.millrace.broker.coordinator.group;
+package io.millrace.broker.coordinator.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class GroupLogTest {
+class CoordinatorLogTest {
     /** A log entry must fit into one replication message. */
     @Test
     void largeDecisionIsCompressed() {
         String name = "a-group-with-a-name-of-some-length".repeat(5);
         List<Bytes> records = IntStream.range(0, 30_000)
-                .mapToObj(i -> GroupJson.encode(new CoordinatorRecord.GroupTombstone(name + i)))
+                .mapToObj(i -> Bytes.wrap((name + i).getBytes(StandardCharsets.UTF_8)))
                 .toList();
         assertThat(records.stream().mapToLong(Bytes::size).sum()).isGreaterThan(4 << 20);
 
-        Payload entry = GroupLog.encode(records, 1_000);
+        Payload entry = CoordinatorLog.encode(
+                records.stream()
+                        .map(value -> new CoordinatorLog.Entry(value, value))
+                        .toList(),
+                1_000);
 
         assertThat(entry.sizeBytes()).isLessThan(1 << 20);
         List<Bytes> read = new ArrayList<>();

@@ -1,0 +1,166 @@
+package io.millrace.broker.coordinator.group;
+
+import io.millrace.broker.coordinator.format.StoredGrant;
+import io.millrace.broker.coordinator.format.StoredGroup;
+import io.millrace.broker.coordinator.format.StoredGroupRecord;
+import io.millrace.broker.coordinator.format.StoredMarker;
+import io.millrace.broker.coordinator.format.StoredMember;
+import io.millrace.broker.coordinator.format.StoredOffset;
+import io.millrace.broker.coordinator.format.StoredPartition;
+import io.millrace.broker.coordinator.format.StoredSubscriber;
+import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
+import io.millrace.broker.coordinator.group.state.Member;
+import io.millrace.broker.coordinator.group.state.MemberSettings;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.coordinator.runtime.RecordCodec;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeSet;
+
+/** The conversion between group records and the messages of {@code group_records.proto}. */
+final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
+    @Override
+    public String key(CoordinatorRecord record) {
+        return record.group();
+    }
+
+    @Override
+    public CoordinatorRecord damaged(String group) {
+        return new CoordinatorRecord.GroupDamaged(group);
+    }
+
+    @Override
+    public Bytes encode(CoordinatorRecord record) {
+        StoredGroupRecord.Builder stored = StoredGroupRecord.newBuilder();
+        if (record instanceof CoordinatorRecord.GroupRecord group) {
+            stored.setGroup(StoredGroup.newBuilder().setEpoch(group.epoch()).setEmptyMillis(group.emptyMillis()));
+        } else if (record instanceof CoordinatorRecord.GroupTombstone) {
+            stored.setGroupTombstone(StoredMarker.getDefaultInstance());
+        } else if (record instanceof CoordinatorRecord.MemberRecord member) {
+            stored.setMember(encodeMember(member.memberId(), member.member()));
+        } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
+            stored.setMemberTombstone(removed.memberId());
+        } else if (record instanceof CoordinatorRecord.OffsetRecord offset) {
+            stored.setOffset(StoredOffset.newBuilder()
+                    .setPartition(encodePartition(offset.partition()))
+                    .setOffset(offset.committed().offset())
+                    .setMetadata(offset.committed().metadata()));
+        } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
+            stored.setOffsetTombstone(encodePartition(removed.partition()));
+        } else if (record instanceof CoordinatorRecord.GroupDamaged) {
+            stored.setDamaged(StoredMarker.getDefaultInstance());
+        } else {
+            throw new IllegalStateException("unexpected record: " + record);
+        }
+        return Bytes.wrap(stored.build().toByteArray());
+    }
+
+    @Override
+    public Optional<CoordinatorRecord> decode(String group, Bytes value) throws IOException {
+        StoredGroupRecord stored =
+                StoredGroupRecord.parser().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
+        return switch (stored.getTypeCase()) {
+            case GROUP ->
+                Optional.of(new CoordinatorRecord.GroupRecord(
+                        group, stored.getGroup().getEpoch(), stored.getGroup().getEmptyMillis()));
+            case GROUP_TOMBSTONE -> Optional.of(new CoordinatorRecord.GroupTombstone(group));
+            case MEMBER ->
+                Optional.of(new CoordinatorRecord.MemberRecord(
+                        group, stored.getMember().getMemberId(), decodeMember(stored.getMember())));
+            case MEMBER_TOMBSTONE ->
+                Optional.of(new CoordinatorRecord.MemberTombstone(group, stored.getMemberTombstone()));
+            case OFFSET -> Optional.of(decodeOffset(group, stored.getOffset()));
+            case OFFSET_TOMBSTONE ->
+                Optional.of(new CoordinatorRecord.OffsetTombstone(group, decodePartition(stored.getOffsetTombstone())));
+            case DAMAGED -> Optional.of(damaged(group));
+            case TYPE_NOT_SET -> {
+                // A later type is a field with a new number. A known number with another wire type is malformed.
+                var unknown = stored.getUnknownFields().asMap().keySet();
+                if (unknown.isEmpty()
+                        || unknown.stream().anyMatch(number -> StoredGroupRecord.TypeCase.forNumber(number) != null)) {
+                    throw new IOException("the record has no valid type");
+                }
+                yield Optional.empty();
+            }
+        };
+    }
+
+    private static CoordinatorRecord decodeOffset(String group, StoredOffset stored) {
+        return new CoordinatorRecord.OffsetRecord(
+                group,
+                decodePartition(stored.getPartition()),
+                new OffsetAndMetadata(stored.getOffset(), stored.getMetadata()));
+    }
+
+    private static StoredMember encodeMember(String id, Member member) {
+        MemberSettings settings = member.settings();
+        StoredMember.Builder stored = StoredMember.newBuilder()
+                .setMemberId(id)
+                .setEpoch(member.epoch())
+                .setTemporarilyLeft(member.temporarilyLeft())
+                .addAllTopics(settings.topics())
+                .setPattern(settings.pattern())
+                .setInstanceId(settings.instanceId())
+                .setRack(settings.rack())
+                .setAssignor(settings.assignor())
+                .setSessionTimeoutMillis(settings.sessionTimeoutMillis())
+                .setRebalanceTimeoutMillis(settings.rebalanceTimeoutMillis());
+        member.target().forEach(partition -> stored.addTarget(encodePartition(partition)));
+        member.owned().forEach(held -> stored.addOwned(encodeGrant(held)));
+        member.revoking().forEach(held -> stored.addRevoking(encodeGrant(held)));
+        settings.subscriber()
+                .ifPresent(subscriber -> stored.setSubscriber(
+                        StoredSubscriber.newBuilder().setUser(subscriber.user()).setHost(subscriber.host())));
+        return stored.build();
+    }
+
+    private static Member decodeMember(StoredMember stored) {
+        MemberSettings settings = new MemberSettings(
+                new TreeSet<>(stored.getTopicsList()),
+                stored.getPattern(),
+                stored.getInstanceId(),
+                stored.getRack(),
+                stored.getAssignor(),
+                stored.getSessionTimeoutMillis(),
+                stored.getRebalanceTimeoutMillis(),
+                Optional.of(stored.getSubscriber())
+                        .filter(subscriber -> stored.hasSubscriber())
+                        .map(subscriber -> new MemberSettings.Subscriber(subscriber.getUser(), subscriber.getHost())));
+        TreeSet<PartitionKey> target = new TreeSet<>();
+        stored.getTargetList().forEach(partition -> target.add(decodePartition(partition)));
+        return new Member(
+                settings,
+                stored.getEpoch(),
+                target,
+                decodeGrants(stored.getOwnedList()),
+                decodeGrants(stored.getRevokingList()),
+                stored.getTemporarilyLeft());
+    }
+
+    private static StoredGrant encodeGrant(Member.HeldPartition held) {
+        return StoredGrant.newBuilder()
+                .setPartition(encodePartition(held.partition()))
+                .setEpoch(held.grantEpoch())
+                .build();
+    }
+
+    private static List<Member.HeldPartition> decodeGrants(List<StoredGrant> grants) {
+        return grants.stream()
+                .map(grant -> new Member.HeldPartition(decodePartition(grant.getPartition()), grant.getEpoch()))
+                .toList();
+    }
+
+    private static StoredPartition encodePartition(PartitionKey partition) {
+        return StoredPartition.newBuilder()
+                .setTopicId(partition.topicId())
+                .setPartition(partition.partition())
+                .build();
+    }
+
+    private static PartitionKey decodePartition(StoredPartition stored) {
+        return new PartitionKey(stored.getTopicId(), stored.getPartition());
+    }
+}

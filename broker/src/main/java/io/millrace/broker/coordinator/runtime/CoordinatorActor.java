@@ -1,0 +1,426 @@
+package io.millrace.broker.coordinator.runtime;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.PostStop;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.broker.coordinator.runtime.CoordinatorLog.Entry;
+import io.millrace.broker.error.ApiError;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.partition.net.ClientText;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionCommand.Coordinate;
+import io.millrace.partition.replica.api.PartitionReply;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The actor that runs a state machine for one partition of its internal topic, on the partition's leader, for one Raft
+ * term.
+ *
+ * <pre>
+ *  loading ── end of log reached ──▶ serving ── write or state machine failed ──▶ writes in flight end ──▶ loading
+ *
+ *  command ─▶ state machine ─▶ records ─▶ WritePipeline ─▶ commit ─▶ responses
+ * </pre>
+ *
+ * <p>The actor replaces its partition in the leader directory. Commands therefore reach it through the normal routing,
+ * and it forwards all other requests to the partition.
+ *
+ * <p>Its writes are fenced by its term. The decisions of a deposed coordinator are never committed after its successor
+ * has loaded the log.
+ */
+public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMessage> {
+    private static final int READ_BYTES = 1 << 20;
+    private static final Duration RETRY_DELAY = Duration.ofMillis(100);
+    private static final Duration FAULT_DELAY = Duration.ofSeconds(1);
+    private static final int LOGGED_PROBLEMS_MAX = 100;
+
+    private record PartitionResponse(PartitionReply reply) implements ReplicaMessage {}
+
+    private record MetadataChanged(MetadataView.State state) implements ReplicaMessage {}
+
+    private record WaitExpired(Object waitKey) implements ReplicaMessage {}
+
+    private enum Timer implements ReplicaMessage {
+        LOAD,
+        EXPIRE
+    }
+
+    /** The address of a response. It does not keep the request's payload in memory. */
+    private record Caller(long requestId, ActorRef<PartitionReply> replyTo) {
+        void respond(LongFunction<PartitionReply> response) {
+            replyTo.tell(response.apply(requestId));
+        }
+
+        void respondNotLeader() {
+            replyTo.tell(new PartitionReply.NotLeader(requestId, OptionalInt.empty()));
+        }
+    }
+
+    private record Deferred<P>(Caller caller, P fallback) {}
+
+    private record Serving<C, R, P>(CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer) {}
+
+    private final class Loading {
+        final CoordinatorType.Loader<C, R, P> loader = type.newLoader();
+        long offset;
+        long endOffset = Long.MAX_VALUE;
+        long bytes;
+        int problems;
+    }
+
+    private final TimerScheduler<ReplicaMessage> timers;
+    private final CoordinatorType<C, R, P> type;
+    private final ReplicaId replica;
+    private final long term;
+    private final ActorRef<PartitionCommand> partition;
+    private final CoordinatorSettings settings;
+    private final Runnable whenReady;
+    private final ActorRef<PartitionReply> replies;
+    private final ActorRef<MetadataView.State> metadataUpdates;
+    private final WritePipeline writes;
+    private final Map<Object, Deferred<P>> deferred = new HashMap<>();
+
+    // At most one of these two is set. Neither is set between a failure and the next attempt to load.
+    private @Nullable Loading loading;
+    private @Nullable Serving<C, R, P> serving;
+
+    private MetadataView.State metadata;
+    private long lastRequestId;
+    private long expireAtMillis = Long.MAX_VALUE;
+
+    /**
+     * Creates the behavior. It stops when the partition loses leadership.
+     *
+     * @param replica the replica that leads in this term
+     * @param partition the actor of that replica
+     * @param whenReady run when the coordinator can serve requests
+     */
+    public static <C, R, P> Behavior<ReplicaMessage> create(
+            CoordinatorType<C, R, P> type,
+            ReplicaId replica,
+            long term,
+            ActorRef<PartitionCommand> partition,
+            CoordinatorSettings settings,
+            Runnable whenReady) {
+        return Behaviors.setup(context -> Behaviors.withTimers(timers ->
+                new CoordinatorActor<>(context, timers, type, replica, term, partition, settings, whenReady)));
+    }
+
+    private CoordinatorActor(
+            ActorContext<ReplicaMessage> context,
+            TimerScheduler<ReplicaMessage> timers,
+            CoordinatorType<C, R, P> type,
+            ReplicaId replica,
+            long term,
+            ActorRef<PartitionCommand> partition,
+            CoordinatorSettings settings,
+            Runnable whenReady) {
+        super(context);
+        context.setLoggerName(CoordinatorActor.class);
+        this.timers = timers;
+        this.type = type;
+        this.replica = replica;
+        this.term = term;
+        this.partition = partition;
+        this.settings = settings;
+        this.whenReady = whenReady;
+        this.replies = context.messageAdapter(PartitionReply.class, PartitionResponse::new);
+        this.metadataUpdates = context.messageAdapter(MetadataView.State.class, MetadataChanged::new);
+        this.writes = new WritePipeline(this::write, settings.limits().writesInFlightMax());
+        this.metadata = settings.view().state();
+        settings.view().subscribe(metadataUpdates);
+        load();
+    }
+
+    @Override
+    public Receive<ReplicaMessage> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(Coordinate.class, request -> guarded(() -> onCoordinate(request)))
+                .onMessage(PartitionCommand.class, command -> guarded(() -> partition.tell(command)))
+                .onMessage(PartitionResponse.class, message -> onPartitionResponse(message.reply()))
+                .onMessage(MetadataChanged.class, message -> guarded(() -> onMetadataChanged(message.state())))
+                .onMessage(WaitExpired.class, message -> guarded(() -> endWait(message.waitKey())))
+                .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
+                .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
+                .onSignal(PostStop.class, stopped -> onStop())
+                .build();
+    }
+
+    /**
+     * Runs a handler, and then sends its writes. An exception is not left to a supervisor, because a restarted actor
+     * would not know of the writes in flight, and could load the log before they are committed.
+     */
+    private Behavior<ReplicaMessage> guarded(Runnable handler) {
+        try {
+            handler.run();
+            writes.flush();
+            scheduleExpiry();
+        } catch (RuntimeException e) {
+            getContext().getLog().error("The coordinator of {} failed and will load its log again", replica, e);
+            unload(PartitionReply.OutcomeUnknown::new, FAULT_DELAY);
+        }
+        return this;
+    }
+
+    private Behavior<ReplicaMessage> onPartitionResponse(PartitionReply reply) {
+        if (reply instanceof PartitionReply.NotLeader || reply instanceof PartitionReply.OutcomeUnknown) {
+            return Behaviors.stopped();
+        }
+        return guarded(() -> {
+            if (writes.onOutcome(reply)) {
+                onWritten(reply);
+            } else if (loading != null && reply.requestId() == lastRequestId) {
+                onRead(loading, reply);
+            }
+        });
+    }
+
+    // Loading.
+
+    private void load() {
+        if (writes.hasWritesInFlight()) {
+            timers.startSingleTimer(Timer.LOAD, RETRY_DELAY);
+        } else {
+            loading = new Loading();
+            partition.tell(new PartitionCommand.GetOffsets(++lastRequestId, replies));
+        }
+    }
+
+    private void onRead(Loading load, PartitionReply reply) {
+        if (reply instanceof PartitionReply.Offsets offsets) {
+            load.offset = offsets.logStartOffset();
+            load.endOffset = offsets.highWatermark();
+        } else if (reply instanceof PartitionReply.Fetched fetched) {
+            load.offset = CoordinatorLog.replay(
+                    fetched.batches(), load.offset, type.records(), load.loader::replay, it -> report(load, it));
+            load.bytes += fetched.batches().sizeBytes();
+        } else {
+            // The partition is busy, a read failed, or the log was truncated meanwhile. A replica that has failed
+            // permanently loses leadership, which stops this coordinator.
+            unload(PartitionReply.OutcomeUnknown::new, RETRY_DELAY);
+            return;
+        }
+        if (load.offset < load.endOffset) {
+            partition.tell(new PartitionCommand.Fetch(++lastRequestId, load.offset, READ_BYTES, 1, 0, replies));
+        } else {
+            serveIfLoaded(load);
+        }
+    }
+
+    private void report(Loading load, CoordinatorLog.Problem problem) {
+        settings.onUnreadable().accept(type.topic(), problem.reason());
+        if (++load.problems > LOGGED_PROBLEMS_MAX) {
+            return;
+        }
+        String key = ClientText.escape(problem.key());
+        var log = getContext().getLog();
+        if (problem.reason() == CoordinatorSettings.Unreadable.UNKNOWN_TYPE) {
+            log.warn(
+                    "Skipped record {} of {} for '{}': its type is from a later version",
+                    problem.offset(),
+                    replica,
+                    key);
+        } else {
+            log.error("Record {} of {} is malformed; the state of '{}' is incomplete", problem.offset(), replica, key);
+        }
+    }
+
+    private void serveIfLoaded(Loading load) {
+        if (load.offset < load.endOffset || !metadata.caughtUp()) {
+            return;
+        }
+        CoordinatorStateMachine<C, R, P> machine = load.loader.finish(nowMillis());
+        Checkpointer<R> checkpointer = new Checkpointer<>(
+                machine, type.records(), writes, settings.limits().checkpointBytes(), this::truncateBefore);
+        checkpointer.onLogGrown(load.bytes);
+        loading = null;
+        serving = new Serving<>(machine, checkpointer);
+        getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
+        apply(checkpointer, machine.metadataChanged(metadata.metadata(), nowMillis()));
+        whenReady.run();
+    }
+
+    /** Discards the state, which may be ahead of the log, and loads it again after a delay. */
+    private void unload(LongFunction<PartitionReply> error, Duration delay) {
+        loading = null;
+        serving = null;
+        writes.failQueued(error);
+        rejectDeferred();
+        timers.startSingleTimer(Timer.LOAD, delay);
+    }
+
+    private Behavior<ReplicaMessage> onStop() {
+        settings.view().unsubscribe(metadataUpdates);
+        writes.abandon();
+        rejectDeferred();
+        return this;
+    }
+
+    // Events for the state machine.
+
+    private void onMetadataChanged(MetadataView.State state) {
+        metadata = state;
+        if (serving != null) {
+            apply(serving.checkpointer(), serving.machine().metadataChanged(state.metadata(), nowMillis()));
+        } else if (loading != null) {
+            serveIfLoaded(loading);
+        }
+    }
+
+    private void onExpire() {
+        expireAtMillis = Long.MAX_VALUE;
+        if (serving != null) {
+            apply(serving.checkpointer(), serving.machine().expire(nowMillis()));
+        }
+    }
+
+    private void scheduleExpiry() {
+        long next = serving == null
+                ? Long.MAX_VALUE
+                : serving.machine().nextDeadlineMillis().orElse(Long.MAX_VALUE);
+        if (next < expireAtMillis) {
+            expireAtMillis = next;
+            timers.startSingleTimer(Timer.EXPIRE, Duration.ofMillis(Math.max(1, next - nowMillis())));
+        }
+    }
+
+    private void onCoordinate(Coordinate request) {
+        Caller caller = new Caller(request.requestId(), request.replyTo());
+        Serving<C, R, P> current = serving;
+        long limitBytes = settings.limits().queueBytesMax();
+        if (current == null) {
+            caller.respondNotLeader();
+            return;
+        } else if (writes.pendingBytes() >= limitBytes) {
+            caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
+            return;
+        }
+        C command;
+        try {
+            command = type.messages().decodeCommand(request.request());
+        } catch (IllegalArgumentException e) {
+            getContext().getLog().warn("Received a command for {} that this version cannot decode", replica, e);
+            respond(caller, type.rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")));
+            return;
+        }
+        try {
+            Decision<R, P> decision = current.machine().handle(command, nowMillis());
+            apply(current.checkpointer(), decision.change());
+            if (decision.deferral().isPresent()) {
+                defer(caller, decision.reply(), decision.deferral().get(), request.maxWaitMillis());
+            } else {
+                respond(caller, decision.reply());
+            }
+        } catch (RuntimeException e) {
+            // The router does not retry this response, so the command cannot unload the coordinator repeatedly.
+            Payload error = type.messages()
+                    .encodeReply(type.rejected(new ApiError.InternalServerError("coordinator of " + replica)));
+            caller.respond(id -> new PartitionReply.Coordinated(id, error));
+            throw e;
+        }
+    }
+
+    private void apply(Checkpointer<R> checkpointer, StateChange<R, P> change) {
+        // Only one key's records are kept together. Those of all keys may exceed the replication message limit.
+        Map<String, List<Entry>> byKey = new LinkedHashMap<>();
+        for (R record : change.records()) {
+            Entry entry = Entry.of(type.records(), record);
+            byKey.computeIfAbsent(type.records().key(record), key -> new ArrayList<>())
+                    .add(entry);
+            checkpointer.onLogGrown(entry.sizeBytes());
+        }
+        byKey.values().forEach(writes::append);
+        for (StateChange.Completion<P> completion : change.completions()) {
+            Deferred<P> waiting = removeDeferred(completion.waitKey());
+            if (waiting != null) {
+                respond(waiting.caller(), completion.reply());
+            }
+        }
+    }
+
+    // Responses.
+
+    /** Responds after all pending records are committed, so that no client sees uncommitted state. */
+    private void respond(Caller caller, P reply) {
+        Payload response = type.messages().encodeReply(reply);
+        writes.afterCommit(
+                response.sizeBytes(),
+                () -> caller.respond(id -> new PartitionReply.Coordinated(id, response)),
+                caller::respond);
+    }
+
+    private void defer(Caller caller, P fallback, Decision.Deferral deferral, long callerWaitMillis) {
+        Object waitKey = deferral.waitKey();
+        endWait(waitKey);
+        long waitMillis = Math.min(callerWaitMillis, deferral.waitMillisMax());
+        if (waitMillis <= 0 || deferred.size() >= settings.limits().deferredMax()) {
+            respond(caller, fallback);
+        } else {
+            deferred.put(waitKey, new Deferred<>(caller, fallback));
+            timers.startSingleTimer(new WaitExpired(waitKey), Duration.ofMillis(waitMillis));
+        }
+    }
+
+    private void endWait(Object waitKey) {
+        Deferred<P> waiting = removeDeferred(waitKey);
+        if (waiting != null) {
+            respond(waiting.caller(), waiting.fallback());
+        }
+    }
+
+    private @Nullable Deferred<P> removeDeferred(Object waitKey) {
+        timers.cancel(new WaitExpired(waitKey));
+        return deferred.remove(waitKey);
+    }
+
+    /** Makes the router send the deferred commands again. Such commands must therefore be safe to repeat. */
+    private void rejectDeferred() {
+        deferred.forEach((waitKey, waiting) -> {
+            timers.cancel(new WaitExpired(waitKey));
+            waiting.caller().respondNotLeader();
+        });
+        deferred.clear();
+    }
+
+    // Writing.
+
+    private long write(List<Entry> entries, long predecessorId) {
+        Payload batch = CoordinatorLog.encode(entries, settings.wallMillis().getAsLong());
+        partition.tell(new PartitionCommand.ProduceInTerm(
+                term, predecessorId, new PartitionCommand.Produce(++lastRequestId, batch, entries.size(), replies)));
+        return lastRequestId;
+    }
+
+    private void onWritten(PartitionReply reply) {
+        if (serving != null && reply instanceof PartitionReply.Produced) {
+            serving.checkpointer().advance();
+        } else if (serving != null) {
+            unload(WritePipeline.errorFor(reply), RETRY_DELAY);
+        }
+    }
+
+    private void truncateBefore(long offset) {
+        partition.tell(new PartitionCommand.DeleteRecordsBefore(
+                term, offset, settings.wallMillis().getAsLong()));
+    }
+
+    private long nowMillis() {
+        return settings.monotonicMillis().getAsLong();
+    }
+}

@@ -1,0 +1,132 @@
+package io.millrace.broker.coordinator.runtime;
+
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** A client that sends commands to the coordinators of one internal topic, on any broker. Thread-safe. */
+public final class CoordinatorClient<C, P> {
+    private static final int PARTITIONS = 8;
+    private static final int REPLICATION_FACTOR = 3;
+
+    /** What a command does, which determines whether it is sent again if its outcome is unknown. */
+    public enum CommandKind {
+        READ,
+        IDEMPOTENT_WRITE,
+        WRITE
+    }
+
+    private final String topicName;
+    private final CoordinatorJson<C, P> messages;
+    private final Supplier<ClusterMetadata> metadata;
+    private final PartitionGateway gateway;
+    private final ControllerClient controller;
+
+    /** @param metadata supplies the cluster metadata, and throws if this broker has not loaded it yet */
+    public CoordinatorClient(
+            String topicName,
+            CoordinatorJson<C, P> messages,
+            Supplier<ClusterMetadata> metadata,
+            PartitionGateway gateway,
+            ControllerClient controller) {
+        this.topicName = topicName;
+        this.messages = messages;
+        this.metadata = metadata;
+        this.gateway = gateway;
+        this.controller = controller;
+    }
+
+    /** Returns the internal topic, if this broker knows of it. */
+    public Optional<TopicMetadata> topic() {
+        return metadata.get().topic(topicName);
+    }
+
+    /** Returns the internal topic, and creates it first if necessary. */
+    public CompletionStage<TopicMetadata> ensureTopic(long timeoutMillis) {
+        Optional<TopicMetadata> existing = topic();
+        if (existing.isPresent()) {
+            return CompletableFuture.completedFuture(existing.get());
+        }
+        // The controller adds replicas when the cluster grows.
+        int replicas =
+                Math.min(REPLICATION_FACTOR, metadata.get().knownBrokers().size());
+        return controller
+                .create(
+                        topicName,
+                        PARTITIONS,
+                        replicas,
+                        List.of(),
+                        Map.of("retention.ms", "unlimited", "retention.bytes", "unlimited"),
+                        Duration.ofMillis(timeoutMillis))
+                // If another request created the topic first, the local metadata may have it by now.
+                .exceptionally(thrown -> topic().orElseThrow(() -> creationError(thrown)));
+    }
+
+    private RuntimeException creationError(Throwable thrown) {
+        Throwable cause = ApiException.unwrap(thrown);
+        return cause instanceof ApiException known
+                ? unavailable("topic " + topicName + " is being created: " + known.error())
+                : new IllegalStateException(cause);
+    }
+
+    /** Returns the partition that holds a key. The partition count of an internal topic must never change. */
+    public static int partitionOf(String key, TopicMetadata topic) {
+        return KeyPartitioner.forKey(Bytes.wrap(key.getBytes(StandardCharsets.UTF_8)), topic.partitionCount());
+    }
+
+    /**
+     * Sends a command to the coordinator of a partition. Fails with an {@link ApiException} if there is no reply.
+     *
+     * @param maxWaitMillis how long the coordinator may defer the response
+     * @param deadlineMillis a time on the gateway's clock
+     */
+    public CompletionStage<P> send(
+            TopicMetadata topic, int partition, C command, CommandKind kind, long maxWaitMillis, long deadlineMillis) {
+        long now = gateway.nowMillis();
+        // End the wait before the deadline, so that the caller gets a reply instead of a timeout.
+        long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
+        PartitionRequest request = new PartitionRequest.Coordinate(
+                messages.encodeCommand(command), now + wait, kind != CommandKind.WRITE, kind != CommandKind.READ);
+        return gateway.send(new PartitionTarget(topic.name(), topic.id(), partition), request, deadlineMillis)
+                .response()
+                .handle((reply, thrown) -> {
+                    if (thrown != null) {
+                        throw toCoordinatorError(thrown);
+                    }
+                    return messages.decodeReply(((PartitionReply.Coordinated) reply).response());
+                });
+    }
+
+    private static RuntimeException toCoordinatorError(Throwable thrown) {
+        Throwable cause = ApiException.unwrap(thrown);
+        if (cause instanceof ApiException known) {
+            if (known.error() instanceof ApiError.NoLeader) {
+                return unavailable("the coordinator could not be reached in time");
+            } else if (known.error() instanceof ApiError.ReplicaFailed failed) {
+                return unavailable(failed.problem());
+            }
+            return known;
+        }
+        return new IllegalStateException(cause);
+    }
+
+    private static ApiException unavailable(String problem) {
+        return new ApiError.CoordinatorUnavailable(problem).asException();
+    }
+}

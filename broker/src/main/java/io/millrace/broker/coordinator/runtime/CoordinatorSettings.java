@@ -1,0 +1,38 @@
+package io.millrace.broker.coordinator.runtime;
+
+import io.millrace.controller.quorum.MetadataView;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+
+/**
+ * The settings that all coordinators of a broker share.
+ *
+ * @param monotonicMillis the clock of the state machines
+ * @param wallMillis the clock for record timestamps, which are only informational
+ * @param onUnreadable receives the topic and the reason for each record that cannot be replayed
+ */
+public record CoordinatorSettings(
+        MetadataView view,
+        LongSupplier monotonicMillis,
+        LongSupplier wallMillis,
+        Limits limits,
+        BiConsumer<String, Unreadable> onUnreadable) {
+    /** The reason why a record cannot be replayed. */
+    public enum Unreadable {
+        UNKNOWN_TYPE,
+        MALFORMED
+    }
+
+    /**
+     * The limits for one partition.
+     *
+     * @param checkpointBytes the minimum growth of the log between two checkpoints
+     * @param queueBytesMax the size of the uncommitted records and held responses from which commands are rejected
+     * @param deferredMax the maximum number of deferred requests
+     */
+    public record Limits(long checkpointBytes, int writesInFlightMax, long queueBytesMax, int deferredMax) {
+        public static Limits withCheckpointBytes(long checkpointBytes) {
+            return new Limits(checkpointBytes, 4, 16 << 20, 50_000);
+        }
+    }
+}

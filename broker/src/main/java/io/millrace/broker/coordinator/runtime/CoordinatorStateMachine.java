@@ -1,0 +1,37 @@
+package io.millrace.broker.coordinator.runtime;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/**
+ * The logic of a coordinator, for the keys of one partition. It is pure: it uses no actors, clocks or files.
+ *
+ * <p>A method applies its records to the state before it returns them, so the state runs ahead of the log. The runtime
+ * holds back every reply until all earlier records are committed. If a write fails or a method throws, the runtime
+ * discards the state machine and loads a new one from the log.
+ *
+ * <p>Times are milliseconds on the broker's monotonic clock. Only one thread calls a state machine at a time.
+ */
+public interface CoordinatorStateMachine<C, R, P> {
+    Decision<R, P> handle(C command, long nowMillis);
+
+    /** Handles new cluster metadata. Also called once after loading, before the first command. */
+    StateChange<R, P> metadataChanged(ClusterMetadata metadata, long nowMillis);
+
+    /** Returns the next time at which {@link #expire} has work to do, unless another event comes first. */
+    OptionalLong nextDeadlineMillis();
+
+    /** Handles the deadlines that have passed. May be called when there are none. */
+    StateChange<R, P> expire(long nowMillis);
+
+    /** Returns the lowest key that has state and is greater than the given one. Keys are never empty. */
+    Optional<String> keyAfter(String key);
+
+    /**
+     * Returns the records that recreate the state of a key. A checkpoint may be interrupted, so replaying a prefix of
+     * them on top of that state must not change it.
+     */
+    List<R> snapshot(String key);
+}
