@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
+import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import java.io.IOException;
 import java.util.HashMap;
@@ -28,7 +29,7 @@ class TopicSettingsReferenceTest {
     void pageListsEverySetting() throws IOException {
         assertThat(rows().stream().map(row -> row.group(1)))
                 .as("the table in %s, which is edited by hand", PAGE)
-                .containsExactlyInAnyOrderElementsOf(TopicSettings.NAMES);
+                .containsExactlyInAnyOrderElementsOf(TopicSetting.effectiveKeys());
     }
 
     @Test
@@ -65,7 +66,7 @@ class TopicSettingsReferenceTest {
                             .results()
                             .map(row -> row.group(1)))
                     .as("the table in 'millrace topic %s --help'", command)
-                    .containsExactlyInAnyOrderElementsOf(TopicSettings.NAMES);
+                    .containsExactlyInAnyOrderElementsOf(TopicSetting.effectiveKeys());
         }
     }
 

@@ -3,6 +3,7 @@ package io.millrace.broker.api;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterAdminApi;
 import io.millrace.broker.api.admin.ClusterApi;
+import io.millrace.broker.api.admin.RecordDeletion;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.group.GroupApi;
@@ -140,7 +141,8 @@ public record Apis(
                 backend.leaders(),
                 backend.inspection(),
                 timeouts,
-                live);
+                live,
+                new RecordDeletion(access, backend.topics(), backend.gateway(), timeouts));
         ClusterAdminApi clusterAdmin = new ClusterAdminApi(
                 access,
                 backend.topics(),

@@ -60,6 +60,8 @@ final class AkkaOverlay {
                 s.partition(),
                 s.retention(),
                 s.topicDefaults(),
+                s.defaultPartitions(),
+                s.autoCreateTopics(),
                 s.cleanupInterval(),
                 s.groupOffsetsRetention(),
                 s.leaderBalance(),

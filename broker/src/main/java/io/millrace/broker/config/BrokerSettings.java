@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
+import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.segment.LogSettings;
@@ -12,6 +13,7 @@ import io.millrace.partition.replica.api.PartitionSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -60,6 +62,8 @@ public record BrokerSettings(
         PartitionSettings partition,
         Retention retention,
         TopicDefaults topicDefaults,
+        int defaultPartitions,
+        boolean autoCreateTopics,
         Duration cleanupInterval,
         Duration groupOffsetsRetention,
         LeaderBalance leaderBalance,
@@ -69,6 +73,15 @@ public record BrokerSettings(
         ControllerSettings.ReassignmentSettings reassignments,
         long reassignmentBytesPerSecond,
         Config akka) {
+
+    /** Returns the defaults of the topic settings that follow this broker's configuration. */
+    public Map<TopicSetting, Long> topicSettingDefaults() {
+        return Map.of(
+                TopicSetting.RETENTION_MS, retention.maxAgeMillis(),
+                TopicSetting.RETENTION_BYTES, retention.maxBytes(),
+                TopicSetting.SEGMENT_BYTES, log.segmentBytes(),
+                TopicSetting.MAX_MESSAGE_BYTES, (long) messageBytesMax);
+    }
 
     /** Returns the four addresses that the broker listens on. */
     public List<ListenAddress> listenAddresses() {

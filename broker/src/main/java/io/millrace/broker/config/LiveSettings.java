@@ -30,6 +30,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
 
     /** The keys of the dynamic settings, relative to {@link #ROOT}. All other settings need a restart. */
     private static final NavigableSet<String> LIVE = new TreeSet<>(Set.of(
+            "auto-create-topics",
             "capacity-percent",
             "client.response-memory",
             "client.connection-bytes",
@@ -39,6 +40,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
             "compression.threshold",
             "compression.type",
             "deduplication",
+            "default-partitions",
             "flush-interval",
             "follower-read",
             "leader-balance.cycle-interval",

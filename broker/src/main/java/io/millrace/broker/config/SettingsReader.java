@@ -101,6 +101,8 @@ final class SettingsReader {
                                 .toMillis()),
                         limited("max-storage-size", () -> config.bytesBetween("max-storage-size", 1, 1L << 53))),
                 topicDefaults(),
+                config.intBetween("default-partitions", 1, 1_000),
+                config.flag("auto-create-topics"),
                 config.durationBetween("cleanup-interval", Duration.ofSeconds(1), Duration.ofDays(1)),
                 config.durationBetween("groups.offsets-retention", Duration.ofMinutes(1), Duration.ofDays(3650)),
                 leaderBalance(),

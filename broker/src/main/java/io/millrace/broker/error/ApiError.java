@@ -92,6 +92,9 @@ public sealed interface ApiError {
 
     record ReassignmentRefused(String problem) implements ApiError {}
 
+    /** The topic's settings do not allow the operation. */
+    record PolicyViolation(String problem) implements ApiError {}
+
     record VoterChangeRefused(String problem) implements ApiError {}
 
     /**

@@ -11,6 +11,7 @@ import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataStateMachine;
@@ -30,8 +31,10 @@ import io.millrace.partition.raft.runtime.RaftGroup;
 import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.replica.PartitionActor;
 import io.millrace.partition.replica.ReplicaSpec;
+import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
@@ -140,7 +143,6 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
 
     private ReplicaSpec spec(ReplicaId id, TopicMetadata topic) {
         TopicSettings topicSettings = TopicSettings.of(topic.settings());
-        Retention defaults = live.get().retention();
         return new ReplicaSpec(
                 id,
                 topic.bootstrapReplicas(id.partition()),
@@ -151,13 +153,32 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         && topic.createdAt(id.partition()) > directory.registeredAt(),
                 otherReplicaCount(topic, id),
                 topicSettings.flush(),
-                new Retention(
-                        topicSettings.retentionMillis().orElse(defaults.maxAgeMillis()),
-                        topicSettings.retentionBytes().orElse(defaults.maxBytes())),
+                retention(topicSettings),
                 topicSettings.minInSyncReplicas(),
                 topicSettings
                         .deduplication()
-                        .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())));
+                        .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),
+                compaction(topicSettings),
+                new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)));
+    }
+
+    private Retention retention(TopicSettings topic) {
+        Retention defaults = live.get().retention();
+        return topic.hasRetention()
+                ? new Retention(
+                        Math.max(1, topic.retentionMillis().orElse(defaults.maxAgeMillis())),
+                        topic.retentionBytes().orElse(defaults.maxBytes()))
+                : Retention.FOREVER;
+    }
+
+    private static Optional<CompactionPolicy> compaction(TopicSettings topic) {
+        return topic.isCompacted()
+                ? Optional.of(new CompactionPolicy(
+                        topic.number(TopicSetting.DELETE_RETENTION_MS),
+                        topic.number(TopicSetting.MIN_COMPACTION_LAG_MS),
+                        topic.number(TopicSetting.MAX_COMPACTION_LAG_MS),
+                        topic.minCleanableDirtyRatio()))
+                : Optional.empty();
     }
 
     private static int otherReplicaCount(TopicMetadata topic, ReplicaId id) {

@@ -109,6 +109,19 @@ public sealed interface PartitionRequest {
         }
     }
 
+    /** Advances the log start offset, as in {@link PartitionCommand.DeleteRecords}. */
+    record DeleteRecords(long offset) implements PartitionRequest {
+        @Override
+        public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
+            return new PartitionCommand.DeleteRecords(requestId, offset, replyTo);
+        }
+
+        @Override
+        public boolean isChange() {
+            return true;
+        }
+    }
+
     /**
      * A request for the coordinator that runs on top of the partition.
      *

@@ -73,6 +73,8 @@ public enum ErrorCode {
      * {@code problem}.
      */
     VOTER_CHANGE_REFUSED(Effect.REFUSED),
+    /** The topic's settings do not allow the operation. Metadata: {@code problem}. */
+    POLICY_VIOLATION(Effect.REFUSED),
     /** The address belongs to a broker of another cluster. The client tries the other brokers of its own cluster. */
     INCONSISTENT_CLUSTER_ID(Effect.NOT_APPLIED),
     /** The broker denied the operation. Metadata: {@code operation}, {@code resource_type}, {@code resource}. */

@@ -1,7 +1,6 @@
 package io.millrace.controller.metadata;
 
 import io.millrace.controller.metadata.TopicSettings.PlainRecordCompression;
-import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import java.util.Map;
@@ -12,7 +11,8 @@ import java.util.TreeMap;
  * replicas therefore use the same values, and a later change of a broker's configuration does not affect the topic.
  *
  * @param flushIntervalMillis 0 to fsync before each acknowledgement, otherwise the time between fsyncs
- * @param deduplication whether records are deduplicated by content, within the default window
+ * @param deduplication whether records are deduplicated by content, within the default window; compacted topics
+ *     never are
  */
 public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression compression, boolean deduplication) {
     /**
@@ -21,22 +21,31 @@ public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression com
      */
     public Map<String, String> applyTo(Map<String, String> requested) {
         Map<String, String> settings = new TreeMap<>(requested);
-        String interval = TopicSettings.nameOf(FlushPolicy.When.INTERVAL);
+        boolean asksForFlush = requested.containsKey(TopicSetting.FLUSH_MESSAGES.key())
+                || requested.containsKey(TopicSetting.FLUSH_MS.key());
         if (flushIntervalMillis > 0
-                && requested.getOrDefault(TopicSettings.FLUSH_POLICY, interval).equals(interval)) {
-            settings.put(TopicSettings.FLUSH_POLICY, interval);
-            settings.putIfAbsent(TopicSettings.FLUSH_INTERVAL, Long.toString(flushIntervalMillis));
+                && requested
+                        .getOrDefault(TopicSetting.FLUSH_POLICY.key(), asksForFlush ? "commit" : "interval")
+                        .equals("interval")) {
+            settings.put(TopicSetting.FLUSH_POLICY.key(), "interval");
+            settings.putIfAbsent(TopicSetting.FLUSH_INTERVAL_MS.key(), Long.toString(flushIntervalMillis));
         }
         if (compression.type() != Compression.NONE) {
             Compression type = allowedTypes(requested).closestTo(compression.type());
-            settings.putIfAbsent(TopicSettings.COMPRESSION_TYPE, CompressionTypes.nameOf(type));
+            if (type != Compression.NONE) {
+                settings.putIfAbsent(TopicSetting.COMPRESSION_TYPE.key(), CompressionTypes.nameOf(type));
+            }
         }
         if (compression.thresholdBytes() != PlainRecordCompression.DEFAULT.thresholdBytes()) {
-            settings.putIfAbsent(TopicSettings.COMPRESSION_THRESHOLD, Integer.toString(compression.thresholdBytes()));
-        }
-        if (deduplication && !requested.containsKey(TopicSettings.DEDUPLICATION_RECORDS)) {
             settings.putIfAbsent(
-                    TopicSettings.DEDUPLICATION_MILLIS, Long.toString(TopicSettings.DEFAULT_DEDUPLICATION_MILLIS));
+                    TopicSetting.COMPRESSION_THRESHOLD_BYTES.key(), Integer.toString(compression.thresholdBytes()));
+        }
+        boolean isCompacted =
+                requested.getOrDefault(TopicSetting.CLEANUP_POLICY.key(), "").contains("compact");
+        if (deduplication && !isCompacted && !requested.containsKey(TopicSetting.DEDUPLICATION_WINDOW_RECORDS.key())) {
+            settings.putIfAbsent(
+                    TopicSetting.DEDUPLICATION_WINDOW_MS.key(),
+                    Long.toString(TopicSettings.DEFAULT_DEDUPLICATION_MILLIS));
         }
         return settings;
     }

@@ -39,8 +39,8 @@ class TopicDefaultsTest {
         assertThat(created(Map.of("flush.interval.ms", "9")).flush()).isEqualTo(FlushPolicy.every(9));
         assertThat(created(Map.of("flush.policy", "interval")).flush()).isEqualTo(FlushPolicy.every(250));
         assertThat(created(Map.of("flush.policy", "os")).flush()).isEqualTo(FlushPolicy.OS);
-        assertThat(created(Map.of("compression.threshold.bytes", "0")).plainRecordCompression())
-                .isEqualTo(new PlainRecordCompression(Compression.ZSTD, 0));
+        assertThat(created(Map.of("compression.threshold.bytes", "0")).compressionForPlainRecords(0))
+                .isEqualTo(Compression.ZSTD);
         assertThat(created(Map.of("deduplication.window.records", "7")).deduplication())
                 .contains(new TopicSettings.Deduplication(120_000, 7));
     }

@@ -2,6 +2,7 @@ package io.millrace.partition.producer;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
@@ -11,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The deduplication state of a partition: each producer's latest batches and, with content deduplication, the hashes of
  * recent records. It is a deterministic function of the log. See {@link ProducerTable} and {@link DedupWindow}.
+ * It also carries the {@link LogStartOffset}, which is replayed and snapshotted in the same way.
  *
  * <p>Content deduplication can be switched on or off at any time, and replicas may briefly disagree about it. The log
  * itself therefore shows which records were deduplicated. Records with a digest are applied from that digest, but only
@@ -34,6 +36,8 @@ public final class ProducerState {
                 batches = List.copyOf(batches);
             }
         }
+
+        record LogStartUpdate(long index, long offset) implements LogUpdate {}
 
         record TimeUpdate(long index, LogTime time) implements LogUpdate {}
 
@@ -62,6 +66,12 @@ public final class ProducerState {
     /** Higher than every version of a bare producer table, so the first byte distinguishes the two formats. */
     private static final int VERSION = 16;
 
+    /** The first byte of a state that begins with a log start offset. */
+    private static final byte LOG_START_MARKER = 17;
+
+    private static final int LOG_START_BYTES = 1 + Long.BYTES;
+
+    private final LogStartOffset logStart = new LogStartOffset();
     private final ProducerTable producers;
     /** Null unless content deduplication is on. */
     private final @Nullable DedupWindow window;
@@ -174,6 +184,8 @@ public final class ProducerState {
             }
         } else if (update instanceof LogUpdate.TimeUpdate timeUpdate) {
             producers.onLogTime(timeUpdate.index(), timeUpdate.time());
+        } else if (update instanceof LogUpdate.LogStartUpdate start) {
+            logStart.onAppended(start.index(), start.offset());
         }
     }
 
@@ -206,6 +218,7 @@ public final class ProducerState {
 
     /** Rolls back the entries from {@code fromIndex} on. */
     public void onTruncated(long fromIndex) {
+        logStart.onTruncated(fromIndex);
         producers.onTruncated(fromIndex);
         if (window != null) {
             window.onTruncated(fromIndex);
@@ -221,6 +234,7 @@ public final class ProducerState {
     /** Makes the entries up to this index permanent. */
     public void onCommitted(long index) {
         committed = Math.max(committed, index);
+        logStart.onCommitted(index);
         producers.onCommitted(index);
         if (window != null) {
             window.onCommitted(index);
@@ -244,6 +258,16 @@ public final class ProducerState {
         return iterator.next();
     }
 
+    /** Returns the committed log start offset. */
+    public long logStartOffset() {
+        return logStart.committed();
+    }
+
+    /** Raises the log start offset to one that is known to be committed. */
+    public void advanceLogStartOffset(long offset) {
+        logStart.advanceTo(offset);
+    }
+
     // Serialization
 
     /** Returns the latest log time, or {@link Long#MIN_VALUE} if there is none. */
@@ -265,6 +289,7 @@ public final class ProducerState {
         ProducerState copy =
                 new ProducerState(producers.committedCopy(), window == null ? null : window.committedCopy());
         copy.committed = committed;
+        copy.advanceLogStartOffset(logStartOffset());
         copy.missingHashes = missingHashes;
         for (PendingDigest pending : digests) {
             if (pending.digestUpdate().index() <= committed) {
@@ -284,8 +309,22 @@ public final class ProducerState {
      *     first offset, 8 │ records, 4 │ per record: hash, 16 │ milliseconds, 8
      * size, 4; 0 if there is none │ term, 8 │ {@link Digest} whose records are not in the log yet
      * </pre>
+     *
+     * <p>A log start offset other than 0 precedes either form: {@code marker, 1 byte: 17 │ offset, 8}.
      */
     public byte[] toBytes() {
+        byte[] producerBytes = producerBytes();
+        if (logStartOffset() == 0) {
+            return producerBytes;
+        }
+        ByteWriter to = new ByteWriter(LOG_START_BYTES + producerBytes.length);
+        to.put(LOG_START_MARKER, 1);
+        to.put(logStartOffset(), Long.BYTES);
+        to.put(producerBytes);
+        return to.bytes();
+    }
+
+    private byte[] producerBytes() {
         byte[] table = producers.toBytes();
         if (window == null && digests.isEmpty() && !missingHashes) {
             return table;
@@ -323,6 +362,22 @@ public final class ProducerState {
      * @throws IllegalArgumentException if the bytes were not produced by {@code toBytes}
      */
     public static ProducerState fromBytes(byte[] bytes, Optional<DedupBounds> bounds) {
+        long logStartOffset = logStartOffsetIn(bytes, 0, bytes.length);
+        ProducerState state = fromProducerBytes(
+                logStartOffset == 0 ? bytes : Arrays.copyOfRange(bytes, LOG_START_BYTES, bytes.length), bounds);
+        state.advanceLogStartOffset(logStartOffset);
+        return state;
+    }
+
+    /** Returns the log start offset in the output of {@link #toBytes}, which occupies this range of the array. */
+    public static long logStartOffsetIn(byte[] array, int from, int length) {
+        return length < LOG_START_BYTES || array[from] != LOG_START_MARKER
+                ? 0
+                : new ByteReader("log start offset", Arrays.copyOfRange(array, from + 1, from + LOG_START_BYTES))
+                        .get(Long.BYTES);
+    }
+
+    private static ProducerState fromProducerBytes(byte[] bytes, Optional<DedupBounds> bounds) {
         if (bytes.length == 0 || bytes[0] != VERSION) {
             return new ProducerState(
                     ProducerTable.fromBytes(bytes), bounds.map(DedupWindow::new).orElse(null));

@@ -65,6 +65,11 @@ public final class ProducerStateLoader {
         return loaded || (restored && nextReplayRange().isEmpty());
     }
 
+    /** Returns the log start offset as of the committed entries that have been replayed. */
+    public long logStartOffset() {
+        return state.logStartOffset();
+    }
+
     /** @throws IllegalStateException unless {@link #isLoaded()} */
     public ProducerState loadedState() {
         if (!loaded) {

@@ -15,12 +15,10 @@ import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.LogClosedException;
 import io.millrace.partition.raft.log.LogCorruption;
-import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -49,6 +47,7 @@ import io.millrace.partition.replica.recovery.ProducerStateManager;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -76,6 +75,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final Supplier<ReplicaSpec> latestSpec;
     private final ReplicaSupervisor.InstanceContext supervision;
     private final Disk disk;
+    private final long defaultSegmentBytes;
     private final ActorRef<RaftCommand> raft;
 
     private final RaftEventQueue eventQueue = new RaftEventQueue();
@@ -131,8 +131,10 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.latestSpec = latestSpec;
         this.supervision = supervision;
         this.disk = context.disk();
-        this.raft = spawnRaftMember(actor, spec, context);
-        this.state = new ReplicaState(spec, raft, eventQueue::isPaused);
+        this.defaultSegmentBytes = context.log().segmentBytes();
+        AtomicLong logStartOffset = new AtomicLong();
+        this.raft = spawnRaftMember(actor, spec, context, logStartOffset);
+        this.state = new ReplicaState(spec, raft, eventQueue::isPaused, logStartOffset);
 
         Executor logDispatcher =
                 actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
@@ -164,13 +166,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 raft,
                 eventQueue,
                 new RaftEventHandler.Listeners(producerState, writes, reads, retention, reassignment, leadership));
-        if (!spec.retention().equals(Retention.FOREVER)) {
-            retention.updateSubscription();
-        }
+        retention.subscribe();
     }
 
     private static ActorRef<RaftCommand> spawnRaftMember(
-            ActorContext<ReplicaMessage> actor, ReplicaSpec spec, ReplicaContext context) {
+            ActorContext<ReplicaMessage> actor, ReplicaSpec spec, ReplicaContext context, AtomicLong logStartOffset) {
         Membership initial = Membership.ofVoters(
                 spec.bootstrapBrokers().stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new)));
         RaftGroup group = new RaftGroup(
@@ -179,12 +179,13 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 spec.isBootstrapMember(),
                 spec.otherReplicas(),
                 OffsetReader.recordBatches(),
-                () -> new PartitionStateMachine(spec.dedup()),
+                () -> new PartitionStateMachine(spec.dedup(), logStartOffset.get()),
                 ProducerSnapshotStore::deleteAll);
+        long segmentBytes = spec.segments().bytes().orElse(context.log().segmentBytes());
         ActorRef<RaftCommand> member = actor.spawn(
                 RaftActor.create(
                         group,
-                        context.withLog(context.log().withFlush(spec.flush())),
+                        context.withLog(context.log().withFlush(spec.flush()).withSegmentBytes(segmentBytes)),
                         actor.messageAdapter(RaftEvent.class, RaftEventReceived::new)),
                 "raft");
         actor.watch(member);
@@ -200,6 +201,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(PartitionCommand.ProduceInTerm.class, handle(writes::write))
                 .onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
                 .onMessage(PartitionCommand.DeleteRecordsBefore.class, handle(retention::truncateBefore))
+                .onMessage(PartitionCommand.DeleteRecords.class, handle(retention::deleteRecords))
                 .onMessage(Fetch.class, handle(reads::read))
                 .onMessage(CancelFetch.class, handle(reads::cancel))
                 .onMessage(GetOffsets.class, handle(reads::read))
@@ -330,11 +332,6 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         }
 
         @Override
-        public void onPrefixTruncationFound(Entry entry) {
-            retention.onAppended(entry);
-        }
-
-        @Override
         public void onCorruption(String corruption) {
             state.onCorruption(corruption);
         }
@@ -365,7 +362,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         if (!latest.flush().equals(previous.flush())) {
             raft.tell(new RaftCommand.SetFlushPolicy(latest.flush()));
         }
-        retention.updateSubscription();
+        if (!latest.segments().equals(previous.segments())) {
+            raft.tell(new RaftCommand.SetSegmentBytes(latest.segments().bytes().orElse(defaultSegmentBytes)));
+        }
         return this;
     }
 
@@ -455,6 +454,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         leadership.withdrawLoad();
         writes.onStopped(reason);
         reads.rejectAll();
+        retention.abandonProposed();
         status.onStopped();
         if (!deleting) { // The broker no longer tracks the leaders of a deleted topic.
             leadership.reportLeader();

@@ -12,6 +12,7 @@ import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
 import java.util.List;
 import java.util.OptionalLong;
@@ -102,7 +103,7 @@ final class RaftEventHandler {
 
     /** Continues the work that waits for the producer state to be loaded. */
     void onProducerStateAdvanced() {
-        retention.truncateIfCommitted();
+        retention.onCommitted();
         serveIfReady();
     }
 
@@ -113,6 +114,7 @@ final class RaftEventHandler {
         leadership.load().setLog(started.log());
         state.setOffsets(new PartitionOffsets(
                 started.lastIndex(), started.nextOffset(), started.log().startOffset()));
+        started.start().ifPresent(start -> state.advanceLogStartOffset(PartitionStateMachine.logStartOffset(start)));
         producerState.onStarted(started);
         ReplicaSpec spec = state.spec();
         boolean isNew = started.lastIndex() == 0;
@@ -131,7 +133,6 @@ final class RaftEventHandler {
             offsets.onAppended(
                     entry.index(),
                     entry.type() == EntryType.DATA ? offsetReader.nextOffset(entry.payload(), before) : before);
-            retention.onAppended(entry);
         }
         producerState.onAppended(entries);
         if (!entries.isEmpty() && entries.get(entries.size() - 1).term() != state.term()) {
@@ -142,7 +143,6 @@ final class RaftEventHandler {
     }
 
     private void onTruncated(long fromIndex) {
-        retention.onSuffixTruncated(fromIndex);
         producerState.onTruncated(fromIndex);
         if (!state.offsets().onTruncated(fromIndex)) {
             lookUpOffsetAfter(fromIndex - 1);
@@ -154,7 +154,8 @@ final class RaftEventHandler {
         state.setOffsets(new PartitionOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
         state.offsets().onCommitted(index);
         producerState.onSnapshotInstalled(snapshot);
-        retention.onLogReplaced();
+        state.advanceLogStartOffset(PartitionStateMachine.logStartOffset(snapshot));
+        retention.onCommitted();
         reads.onCommitted();
     }
 
@@ -167,7 +168,7 @@ final class RaftEventHandler {
         }
         producerState.onCommitted(committed.index());
         writes.onCommitted(committed.index());
-        retention.truncateIfCommitted();
+        retention.onCommitted();
         serveIfReady();
         writes.propose();
         reads.onCommitted();
@@ -191,6 +192,7 @@ final class RaftEventHandler {
         producerState.abandonProposed();
         writes.onRoleChanged();
         reads.rejectAll();
+        retention.abandonProposed();
         leadership.reportLeader();
     }
 

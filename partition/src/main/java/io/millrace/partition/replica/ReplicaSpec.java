@@ -3,6 +3,8 @@ package io.millrace.partition.replica;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.protocol.FlushPolicy;
 import java.util.List;
 import java.util.Optional;
@@ -15,9 +17,11 @@ import java.util.Optional;
  *     empty directory means that the data was lost or that the replica is joining.
  * @param otherReplicas the number of other brokers that currently host the partition and can supply missing data
  * @param flush the topic's flush policy
- * @param retention the topic's retention policy
+ * @param retention the topic's retention policy; {@link Retention#FOREVER} unless cleanup.policy includes delete
  * @param minInSync the number of in-sync voters, including the leader, below which the leader rejects writes
  * @param dedup the topic's content deduplication limits, or empty if it is off
+ * @param compaction the topic's compaction settings, or empty if it is not compacted
+ * @param segments the topic's limits for the active segment
  */
 public record ReplicaSpec(
         ReplicaId id,
@@ -27,7 +31,9 @@ public record ReplicaSpec(
         FlushPolicy flush,
         Retention retention,
         int minInSync,
-        Optional<DedupBounds> dedup) {
+        Optional<DedupBounds> dedup,
+        Optional<CompactionPolicy> compaction,
+        SegmentPolicy segments) {
     public ReplicaSpec {
         bootstrapBrokers = List.copyOf(bootstrapBrokers);
     }

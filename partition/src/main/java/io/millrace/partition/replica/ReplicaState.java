@@ -10,6 +10,7 @@ import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.partition.replica.produce.WriteHandler;
 import java.util.OptionalInt;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +23,11 @@ import org.jspecify.annotations.Nullable;
 final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
     private final ActorRef<RaftCommand> raft;
     private final BooleanSupplier isLookingUpOffset;
+
+    /** The Raft member reads this when it builds a snapshot. */
+    private final AtomicLong logStartOffset;
+
+    private boolean isLogStartOffsetKnown;
     private ReplicaSpec spec;
 
     // Both are null until the log is open.
@@ -41,7 +47,12 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
     /** Whether a full disk is the only reason. */
     private boolean outOfSpace;
 
-    ReplicaState(ReplicaSpec spec, ActorRef<RaftCommand> raft, BooleanSupplier isLookingUpOffset) {
+    ReplicaState(
+            ReplicaSpec spec,
+            ActorRef<RaftCommand> raft,
+            BooleanSupplier isLookingUpOffset,
+            AtomicLong logStartOffset) {
+        this.logStartOffset = logStartOffset;
         this.spec = spec;
         this.raft = raft;
         this.isLookingUpOffset = isLookingUpOffset;
@@ -90,6 +101,25 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
     @Override
     public PartitionOffsets offsets() {
         return requireOpen(offsets);
+    }
+
+    @Override
+    public long logStartOffset() {
+        return logStartOffset.get();
+    }
+
+    /** Makes the records before this offset unreadable. A lower offset than the current one is ignored. */
+    void advanceLogStartOffset(long offset) {
+        logStartOffset.accumulateAndGet(offset, Math::max);
+    }
+
+    @Override
+    public boolean isLogStartOffsetKnown() {
+        return isLogStartOffsetKnown && logStartOffset() <= offsets().highWatermark();
+    }
+
+    void setLogStartOffsetKnown(boolean isKnown) {
+        isLogStartOffsetKnown = isKnown;
     }
 
     private static <T> T requireOpen(@Nullable T value) {

@@ -4,31 +4,48 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionCommand.DeleteRecords;
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.PrefixTruncation;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 
 /**
- * The part of a replica that deletes old records by truncating the log prefix.
+ * The part of a replica that advances the log start offset, for retention and for DeleteRecords (decision 014).
  *
- * <p>The leader decides where the log is to start and replicates that decision as an entry. Each replica truncates its
- * own log when the entry is committed.
+ * <p>The leader replicates each new offset as an entry. When the entry is committed, the records before that offset are
+ * no longer readable. Each replica then deletes the segments that hold only such records.
  */
 final class RetentionEnforcer {
+    private static final int PENDING_DELETIONS_MAX = 1_024;
+
+    /** A request that waits for the log start offset to reach {@code offset}. */
+    private record PendingDeletion(long offset, DeleteRecords request) {}
+
     private final ActorContext<ReplicaMessage> actor;
     private final ReplicaState state;
     private final ActorRef<RaftCommand> raft;
     private final ProducerStateManager producerState;
     private final Disk disk;
-    private final PendingPrefixTruncations pending = new PendingPrefixTruncations();
+    private final List<PendingDeletion> pending = new ArrayList<>();
+    private final SegmentAge activeSegmentAge = new SegmentAge();
+
+    /** The highest log start offset that is known to be committed. */
+    private long committedOffset;
+
+    /** The highest log start offset that this replica has proposed since it became the leader. */
+    private long proposedOffset;
 
     RetentionEnforcer(
             ActorContext<ReplicaMessage> actor,
@@ -43,92 +60,148 @@ final class RetentionEnforcer {
         this.disk = disk;
     }
 
-    /** Subscribes to the broker's periodic retention checks, or unsubscribes if the topic keeps all records. */
-    void updateSubscription() {
-        ActorRef<PartitionControl.ApplyRetention> self = actor.getSelf().narrow();
+    /** Subscribes to the broker's periodic retention checks. */
+    void subscribe() {
         actor.getSystem()
                 .eventStream()
-                .tell(
-                        state.spec().retention().equals(Retention.FOREVER)
-                                ? new EventStream.Unsubscribe<>(self)
-                                : new EventStream.Subscribe<>(PartitionControl.ApplyRetention.class, self));
+                .tell(new EventStream.Subscribe<>(
+                        PartitionControl.ApplyRetention.class, actor.getSelf().narrow()));
     }
 
     // -------------------------------------------------------------------------------------------------------- deciding
 
     void applyRetention(PartitionControl.ApplyRetention check) {
-        if (state.isServing() || mustTruncateLocally()) {
+        if (state.isStopped() || !state.isOpen() || !producerState.hasAllCommitted()) {
+            return;
+        }
+        List<SegmentSummary> segments = state.log().segments();
+        // A follower with a full disk accepts no entries, so the leader's decisions cannot reach it.
+        if (state.isServing() || !disk.space().followersAcceptRecords()) {
             state.spec()
                     .retention()
-                    .lastDeletableIndex(state.log().segments(), state.offsets().commitIndex(), check.nowMillis())
-                    .ifPresent(index -> truncateExpired(index, check.nowMillis()));
+                    .lastDeletableIndex(segments, state.offsets().commitIndex(), check.nowMillis())
+                    .ifPresent(index -> expire(offsetAfter(segments, index)));
+        }
+        rollIfDue(segments.get(segments.size() - 1), check.nowMillis());
+        deleteSegments();
+    }
+
+    private static long offsetAfter(List<SegmentSummary> segments, long lastIndex) {
+        return segments.stream()
+                .filter(segment -> segment.lastIndex() <= lastIndex)
+                .mapToLong(SegmentSummary::nextOffset)
+                .max()
+                .orElseThrow();
+    }
+
+    private void expire(long offset) {
+        if (offset > Math.max(state.logStartOffset(), proposedOffset)) {
+            actor.getLog().info("{} is deleting the records before offset {} due to retention", state.id(), offset);
+        }
+        if (state.isServing()) {
+            propose(offset);
+        } else {
+            state.advanceLogStartOffset(offset);
         }
     }
 
     void truncateBefore(PartitionCommand.DeleteRecordsBefore request) {
         if (state.isServing() && state.term() == request.term()) {
-            Retention.lastDeletableIndexBefore(
-                            state.log().segments(), state.offsets().commitIndex(), request.offset())
-                    .ifPresent(index -> propose(index, request.nowMillis()));
+            propose(Math.min(request.offset(), state.offsets().highWatermark()));
         }
     }
 
-    /** A follower with a full disk accepts no entries, so the leader's decisions cannot reach it. */
-    private boolean mustTruncateLocally() {
-        return state.isOpen()
-                && producerState.hasAllCommitted()
-                && !disk.space().followersAcceptRecords();
-    }
-
-    private void truncateExpired(long index, long nowMillis) {
-        logDeletion(index);
-        if (state.isServing()) {
-            propose(index, nowMillis);
+    void deleteRecords(DeleteRecords request) {
+        long id = request.requestId();
+        String problem = state.problem();
+        if (problem != null) {
+            request.replyTo().tell(new PartitionReply.ReplicaFailed(id, problem));
+            return;
+        } else if (!state.isServing()) {
+            request.replyTo().tell(new PartitionReply.NotLeader(id, state.leader()));
+            return;
+        }
+        long highWatermark = state.offsets().highWatermark();
+        long offset = request.offset() == DeleteRecords.HIGH_WATERMARK ? highWatermark : request.offset();
+        if (offset < 0 || offset > highWatermark) {
+            request.replyTo().tell(new PartitionReply.OffsetOutOfRange(id, state.logStartOffset(), highWatermark));
+        } else if (offset <= committedOffset) {
+            respond(request);
+        } else if (pending.size() >= PENDING_DELETIONS_MAX) {
+            request.replyTo().tell(new PartitionReply.Overloaded(id, PENDING_DELETIONS_MAX));
         } else {
-            raft.tell(new RaftCommand.TruncatePrefix(index));
+            pending.add(new PendingDeletion(offset, request));
+            propose(offset);
         }
     }
 
-    private void logDeletion(long lastSegmentIndex) {
-        ReplicaLog log = state.log();
-        log.segments().stream()
-                .filter(segment -> segment.lastIndex() <= lastSegmentIndex)
-                .mapToLong(SegmentSummary::nextOffset)
-                .filter(offset -> offset > log.startOffset())
-                .max()
-                .ifPresent(offset -> actor.getLog()
-                        .info("{} is deleting the records before offset {} due to retention", state.id(), offset));
+    private void respond(DeleteRecords request) {
+        request.replyTo()
+                .tell(new PartitionReply.Offsets(
+                        request.requestId(),
+                        state.logStartOffset(),
+                        state.offsets().highWatermark(),
+                        Optional.empty()));
     }
 
-    private void propose(long index, long nowMillis) {
-        if (pending.isEmpty()) {
+    private void propose(long offset) {
+        if (offset > Math.max(committedOffset, proposedOffset)) {
+            proposedOffset = offset;
             raft.tell(new RaftCommand.Propose(
                     state.term(),
                     WriteHandler.NO_PROPOSAL,
                     EntryType.TRUNCATE_PREFIX,
-                    new PrefixTruncation(index, nowMillis).encode()));
+                    new PrefixTruncation(offset).encode()));
         }
     }
 
     // ----------------------------------------------------------------------------------------------- following the log
 
-    void onAppended(Entry entry) {
-        pending.onAppended(entry);
+    /** Applies the committed log start offset. Called when the commit index or the replay of the log has advanced. */
+    void onCommitted() {
+        boolean isKnown = state.offsets().commitIndex() > 0 && producerState.hasAllCommitted();
+        state.setLogStartOffsetKnown(isKnown);
+        if (!isKnown || producerState.logStartOffset() <= committedOffset) {
+            return;
+        }
+        committedOffset = producerState.logStartOffset();
+        state.advanceLogStartOffset(committedOffset);
+        pending.stream()
+                .filter(deletion -> deletion.offset() <= committedOffset)
+                .forEach(deletion -> respond(deletion.request()));
+        pending.removeIf(deletion -> deletion.offset() <= committedOffset);
+        deleteSegments();
     }
 
-    void onSuffixTruncated(long fromIndex) {
-        pending.onTruncated(fromIndex);
-    }
-
-    void onLogReplaced() {
+    /** Completes the pending requests, because the role has changed or the replica has stopped. */
+    void abandonProposed() {
+        proposedOffset = 0;
+        for (PendingDeletion deletion : pending) {
+            DeleteRecords request = deletion.request();
+            request.replyTo().tell(new PartitionReply.OutcomeUnknown(request.requestId()));
+        }
         pending.clear();
     }
 
-    /** Carries out the committed decisions, unless the producer state is still being loaded from those entries. */
-    void truncateIfCommitted() {
-        if (producerState.isLoaded()) {
-            pending.onCommitted(state.offsets().commitIndex())
-                    .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
+    // --------------------------------------------------------------------------------------------------- freeing space
+
+    private void deleteSegments() {
+        Retention.lastDeletableIndexBefore(
+                        state.log().segments(), state.offsets().commitIndex(), state.logStartOffset())
+                .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
+    }
+
+    /**
+     * Starts a new segment if the active one is too old or holds only deleted records. Only the periodic check does
+     * this, so that frequent DeleteRecords requests do not create a file each.
+     */
+    private void rollIfDue(SegmentSummary active, long nowMillis) {
+        boolean isTooOld = activeSegmentAge.update(active, nowMillis)
+                        >= state.spec().segments().ageMillis()
+                && disk.space() == DiskSpace.NORMAL;
+        boolean hasRecords = active.nextOffset() > active.baseOffset();
+        if (hasRecords && (isTooOld || active.nextOffset() <= state.logStartOffset())) {
+            raft.tell(RaftCommand.RollSegment.INSTANCE);
         }
     }
 }

@@ -39,7 +39,13 @@ final class StatusReporter {
     void onRaftStatus(RaftStatus raft) {
         pending.respond(inactiveStatus()
                 .orElseGet(() -> PartitionStatus.running(
-                        state.id(), raft, state.offsets(), state.log(), corruption, writes.counters())));
+                        state.id(),
+                        raft,
+                        state.offsets(),
+                        state.log(),
+                        state.logStartOffset(),
+                        corruption,
+                        writes.counters())));
     }
 
     /** Completes the requests that wait for the Raft member, which may never respond now. */

@@ -20,6 +20,7 @@ import io.millrace.partition.replica.api.PartitionReply.OffsetOutOfRange;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.recovery.PrefixTruncation;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -165,7 +166,7 @@ class PartitionRetentionTest {
                         last + 1,
                         leader.term(),
                         EntryType.TRUNCATE_PREFIX,
-                        new PrefixTruncation(last / 2, TIMESTAMP).encode())));
+                        new PrefixTruncation(RECORDS / 2).encode())));
                 log.sync();
             }
             group.start(broker);

@@ -36,6 +36,7 @@ import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.RecordBatch;
@@ -87,6 +88,7 @@ public final class ReplicaGroup implements AutoCloseable {
 
     private volatile int minInSync = 1;
     private volatile Optional<DedupBounds> dedup;
+    private volatile SegmentPolicy segments = SegmentPolicy.DEFAULT;
     /** The wall clock that leaders see. */
     final AtomicLong wallClockMillis = new AtomicLong(1_000_000);
 
@@ -227,7 +229,9 @@ public final class ReplicaGroup implements AutoCloseable {
                                 flush,
                                 retention,
                                 minInSync,
-                                dedup),
+                                dedup,
+                                Optional.empty(),
+                                segments),
                         () -> settings,
                         context,
                         observer.getRef())));
@@ -413,5 +417,11 @@ public final class ReplicaGroup implements AutoCloseable {
         public boolean isReachable(int broker) {
             return !isolated.contains(from) && !isolated.contains(broker);
         }
+    }
+
+    /** Changes the topic's segment limits on the running replicas. */
+    void setSegments(SegmentPolicy policy) {
+        segments = policy;
+        running.values().forEach(replica -> replica.tell(PartitionControl.Reconfigure.INSTANCE));
     }
 }

@@ -11,6 +11,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.TopicName;
@@ -20,6 +21,8 @@ import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterTopicResponse;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateTopicResponse;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteRecordsResponse;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DeleteTopicResponse;
 import io.millrace.protocol.v1.DescribeTopicRequest;
@@ -42,6 +45,10 @@ import java.util.concurrent.CompletionStage;
 public final class AdminApi {
     static final Duration TIMEOUT = Duration.ofSeconds(30);
 
+    /** The partition count or replication factor that selects the default, as in Kafka. */
+    private static final int USE_DEFAULT = -1;
+
+    private static final int AUTO_CREATE_LEADER_WAIT_MILLIS = 2_000;
     private static final Duration DESCRIBE_TIMEOUT_MAX = Duration.ofSeconds(3);
 
     private final AccessControl access;
@@ -51,6 +58,8 @@ public final class AdminApi {
     private final InspectionService inspection;
     private final RequestTimeouts timeouts;
     private final LiveSettings settings;
+    private final RecordDeletion recordDeletion;
+    private final TopicAutoCreator autoCreator;
 
     public AdminApi(
             AccessControl access,
@@ -59,7 +68,11 @@ public final class AdminApi {
             LeaderView leaders,
             InspectionService inspection,
             RequestTimeouts timeouts,
-            LiveSettings settings) {
+            LiveSettings settings,
+            RecordDeletion recordDeletion) {
+        this.recordDeletion = recordDeletion;
+        this.autoCreator =
+                new TopicAutoCreator(access, () -> settings.get().autoCreateTopics(), this::createWithDefaults);
         this.access = access;
         this.settings = settings;
         this.topics = topics;
@@ -102,14 +115,56 @@ public final class AdminApi {
                                 : request.hasLeaderWaitMillis() ? millis(request.getLeaderWaitMillis()) : timeout,
                         controllerClient.create(
                                 request.getName(),
-                                request.getPartitions(),
-                                request.getReplicationFactor(),
+                                partitionCount(request),
+                                request.getReplicationFactor() == USE_DEFAULT ? 0 : request.getReplicationFactor(),
                                 assignment(request.getAssignmentList()),
                                 settings.get().topicDefaults().applyTo(request.getSettingsMap()),
                                 dryRun,
                                 timeout))
                 .thenApply(topic ->
                         CreateTopicResponse.newBuilder().setTopic(topic).build());
+    }
+
+    private int partitionCount(CreateTopicRequest request) {
+        if (request.getPartitions() != USE_DEFAULT) {
+            return request.getPartitions();
+        }
+        return request.getAssignmentCount() > 0
+                ? request.getAssignmentCount()
+                : settings.get().defaultPartitions();
+    }
+
+    /**
+     * Creates a missing topic with the defaults, if the setting {@code auto-create-topics} is on. Completes with true if
+     * the topic now exists, after a short wait for its leaders, and with false if the setting is off or the name is
+     * internal. If another broker has just created the topic, this broker's metadata may not show it yet.
+     *
+     * @throws io.millrace.broker.error.ApiException NOT_AUTHORIZED or OVERLOADED; the stage fails as for CreateTopic
+     */
+    public CompletionStage<Boolean> autoCreate(String topic, RequestContext context) {
+        return autoCreator.autoCreate(topic, context);
+    }
+
+    private CompletionStage<?> createWithDefaults(String topic, RequestContext context) {
+        return create(
+                CreateTopicRequest.newBuilder()
+                        .setName(topic)
+                        .setPartitions(USE_DEFAULT)
+                        .setLeaderWaitMillis(AUTO_CREATE_LEADER_WAIT_MILLIS)
+                        .build(),
+                false,
+                context);
+    }
+
+    public CompletionStage<DeleteRecordsResponse> deleteRecords(DeleteRecordsRequest request, RequestContext context) {
+        return recordDeletion.deleteRecords(request, context);
+    }
+
+    /** Returns all settings of a topic, including the defaults. */
+    public List<TopicSettings.Description> describeTopicSettings(String topic, RequestContext context) {
+        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.topic(topic));
+        return TopicSettings.of(topics.topic(topic).settings())
+                .describe(settings.get().topicSettingDefaults());
     }
 
     public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, RequestContext context) {

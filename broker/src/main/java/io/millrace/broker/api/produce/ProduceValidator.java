@@ -6,6 +6,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.produce.ContentHashes;
@@ -212,7 +213,7 @@ public final class ProduceValidator {
                                 + " ms ahead of the cluster's time, " + now
                                 + "; check the producer's clock and that the unit is milliseconds,"
                                 + " or raise the topic's "
-                                + TopicSettings.TIMESTAMP_AHEAD_MAX))
+                                + TopicSetting.MESSAGE_TIMESTAMP_AFTER_MAX_MS.key()))
                 : Optional.empty();
     }
 

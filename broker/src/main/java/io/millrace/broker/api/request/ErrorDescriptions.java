@@ -207,6 +207,9 @@ public final class ErrorDescriptions {
         } else if (apiError instanceof ApiError.ReassignmentRefused f) {
             return description(Code.FAILED_PRECONDITION, ErrorReason.REASSIGNMENT_REFUSED, f.problem())
                     .with("problem", f.problem());
+        } else if (apiError instanceof ApiError.PolicyViolation f) {
+            return description(Code.FAILED_PRECONDITION, ErrorReason.POLICY_VIOLATION, f.problem())
+                    .with("problem", f.problem());
         } else if (apiError instanceof ApiError.VoterChangeRefused f) {
             return description(Code.FAILED_PRECONDITION, ErrorReason.VOTER_CHANGE_REFUSED, f.problem())
                     .with("problem", f.problem());

@@ -12,6 +12,8 @@ import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateTopicResponse;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteRecordsResponse;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DeleteTopicResponse;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
@@ -64,6 +66,11 @@ final class AdminGrpcService implements AdminServicePowerApi {
     @Override
     public CompletionStage<DeleteTopicResponse> deleteTopic(DeleteTopicRequest request, Metadata metadata) {
         return api.deleteTopic(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<DeleteRecordsResponse> deleteRecords(DeleteRecordsRequest request, Metadata metadata) {
+        return api.deleteRecords(request, CallContexts.of(metadata));
     }
 
     @Override

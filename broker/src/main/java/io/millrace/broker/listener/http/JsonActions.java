@@ -21,6 +21,7 @@ import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateUserRequest;
 import io.millrace.protocol.v1.DeleteAclsRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DeleteUserRequest;
 import io.millrace.protocol.v1.DrainBrokerRequest;
@@ -63,6 +64,7 @@ final class JsonActions {
         actions.add("create-topic", CreateTopicRequest.getDefaultInstance(), admin::createTopic);
         actions.add("alter-topic", AlterTopicRequest.getDefaultInstance(), admin::alterTopic);
         actions.add("delete-topic", DeleteTopicRequest.getDefaultInstance(), admin::deleteTopic);
+        actions.add("delete-records", DeleteRecordsRequest.getDefaultInstance(), admin::deleteRecords);
         actions.addForCluster(
                 "transfer-leader",
                 Operation.ALTER,

@@ -85,6 +85,12 @@ class GrpcErrorsTest {
                         false,
                         "problem"),
                 row(
+                        new ApiError.PolicyViolation("no"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.POLICY_VIOLATION,
+                        false,
+                        "problem"),
+                row(
                         new ApiError.VoterChangeRefused("no"),
                         Code.FAILED_PRECONDITION,
                         ErrorReason.VOTER_CHANGE_REFUSED,

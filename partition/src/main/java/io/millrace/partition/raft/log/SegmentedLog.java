@@ -48,7 +48,7 @@ public final class SegmentedLog implements Closeable {
     private static final SecureRandom SALTS = new SecureRandom();
 
     private final Storage storage;
-    private final LogSettings settings;
+    private LogSettings settings;
     private final OffsetReader offsets;
     private final LogRecovery recovery;
     private final LogReader reader;
@@ -273,6 +273,11 @@ public final class SegmentedLog implements Closeable {
      */
     public void truncatePrefix(Snapshot snapshot) throws IOException {
         modify(() -> doTruncatePrefix(snapshot));
+    }
+
+    /** Changes the size at which a new segment is started. Only the writer may call this. */
+    public void setSegmentBytes(long bytes) {
+        settings = settings.withSegmentBytes(bytes);
     }
 
     /** Returns the snapshot that replaces the entries up to {@link #start()}, or empty if the log starts at zero. */

@@ -86,6 +86,9 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     /** Changes the flush policy. Earlier writes are fsynced if the new policy requires it. */
     record SetPolicy(FlushPolicy policy) implements Command {}
 
+    /** Changes the size at which a new segment is started. */
+    record SetSegmentBytes(long bytes) implements Command {}
+
     /** Closes and deletes the files, then stops. */
     enum Delete implements Command {
         INSTANCE
@@ -205,6 +208,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
                 .onMessage(TruncatePrefix.class, this::onTruncatePrefix)
                 .onMessageEquals(Roll.INSTANCE, () -> change(epoch, SegmentedLog::roll))
                 .onMessage(SetPolicy.class, this::onSetPolicy)
+                .onMessage(SetSegmentBytes.class, size -> change(epoch, open -> open.setSegmentBytes(size.bytes())))
                 .onMessageEquals(Flush.INSTANCE, this::onFlush)
                 .onMessageEquals(FsyncTimeout.INSTANCE, this::onFsyncTimeout)
                 .onMessageEquals(MarkerTimeout.INSTANCE, this::onMarkerTimeout)

@@ -244,6 +244,12 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             } else if (command instanceof RaftCommand.SetFlushPolicy change) {
                 writer.tell(new LogWriter.SetPolicy(change.policy()));
                 return Effect().none();
+            } else if (command instanceof RaftCommand.SetSegmentBytes change) {
+                writer.tell(new LogWriter.SetSegmentBytes(change.bytes()));
+                return Effect().none();
+            } else if (command == RaftCommand.RollSegment.INSTANCE) {
+                writer.tell(LogWriter.Roll.INSTANCE);
+                return Effect().none();
             }
             return running == null ? onCommandWhileStarting(state, command) : running.on(command);
         } catch (RuntimeException e) {

@@ -57,6 +57,14 @@ public sealed interface RaftCommand {
     /** Changes the log's flush policy. */
     record SetFlushPolicy(FlushPolicy policy) implements RaftCommand {}
 
+    /** Changes the size at which a new segment is started. */
+    record SetSegmentBytes(long bytes) implements RaftCommand {}
+
+    /** Starts a new segment, unless the active one is empty. */
+    enum RollSegment implements RaftCommand {
+        INSTANCE
+    }
+
     /**
      * Declares that the owner no longer needs the entries up to this index. Whole segments of committed entries may be
      * deleted. A snapshot replaces them for members that fall behind.

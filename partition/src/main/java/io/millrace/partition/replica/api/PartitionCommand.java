@@ -107,6 +107,17 @@ public sealed interface PartitionCommand extends ReplicaMessage {
         }
     }
 
+    /**
+     * Advances the log start offset. Replies: {@link PartitionReply.Offsets} once the change is committed,
+     * {@link PartitionReply.OffsetOutOfRange}, {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded},
+     * {@link PartitionReply.OutcomeUnknown}, {@link PartitionReply.ReplicaFailed}.
+     *
+     * @param offset the first offset to keep, at most the high watermark, or {@link #HIGH_WATERMARK}
+     */
+    record DeleteRecords(long requestId, long offset, ActorRef<PartitionReply> replyTo) implements PartitionCommand {
+        public static final long HIGH_WATERMARK = -1;
+    }
+
     /** Commands that only a coordinator on the replica's own broker may send. */
     sealed interface Local extends PartitionCommand permits ProduceInTerm, DeleteRecordsBefore {}
 
@@ -124,7 +135,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
     }
 
     /**
-     * Declares that records before this offset are no longer needed. Whole segments are deleted, as with retention.
+     * Declares that records before this offset are no longer needed. The log start offset advances to it.
      * There is no reply; if the command is lost, the next one covers it.
      *
      * @param term the command is ignored unless the replica is the leader in this term

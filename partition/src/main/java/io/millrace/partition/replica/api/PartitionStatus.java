@@ -74,7 +74,8 @@ public record PartitionStatus(
     /** Returns the status of a member whose log does not hold records, such as a metadata replica. */
     public static PartitionStatus withoutRecords(
             ReplicaId id, RaftStatus raft, ReplicaLog log, @Nullable String corruption) {
-        return running(id, raft, new PartitionOffsets(0, 0, 0), log, corruption, ProposalCounters.NONE);
+        return running(
+                id, raft, new PartitionOffsets(0, 0, 0), log, log.startOffset(), corruption, ProposalCounters.NONE);
     }
 
     public static PartitionStatus running(
@@ -82,6 +83,7 @@ public record PartitionStatus(
             RaftStatus raft,
             PartitionOffsets offsets,
             ReplicaLog log,
+            long logStartOffset,
             @Nullable String corruption,
             ProposalCounters proposed) {
         List<Peer> peers = raft.peers().entrySet().stream()
@@ -108,7 +110,7 @@ public record PartitionStatus(
                 raft.commitIndex(),
                 raft.durableIndex(),
                 raft.lastPosition().index(),
-                log.startOffset(),
+                logStartOffset,
                 offsets.highWatermark(),
                 offsets.logEndOffset(),
                 log.sizeBytes(),

@@ -40,6 +40,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String FETCH = "f2";
     private static final String CANCEL_FETCH = "fa";
     private static final String GET_OFFSETS = "o2";
+    private static final String DELETE_RECORDS = "d";
     private static final String GET_STATUS = "s";
     private static final String COORDINATE = "c";
     private static final String TRANSFER = "t";
@@ -91,6 +92,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             return FETCHED;
         } else if (message instanceof PartitionCommand.GetOffsets) {
             return GET_OFFSETS;
+        } else if (message instanceof PartitionCommand.DeleteRecords) {
+            return DELETE_RECORDS;
         } else if (message instanceof PartitionCommand.GetStatus) {
             return GET_STATUS;
         } else if (message instanceof PartitionReply.Offsets) {
@@ -203,6 +206,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(get.requestId()).put(get.mode().code());
             putOptional(to, get.timestampMillis());
             putRef(to, get.replyTo());
+        } else if (message instanceof PartitionCommand.DeleteRecords delete) {
+            to.putLong(delete.requestId()).putLong(delete.offset());
+            putRef(to, delete.replyTo());
         } else if (message instanceof PartitionCommand.GetStatus get) {
             to.putLong(get.requestId());
             putRef(to, get.replyTo());
@@ -300,6 +306,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case GET_OFFSETS -> {
                 ReadMode mode = ReadMode.ofCode(from.get());
                 return new PartitionCommand.GetOffsets(id, getOptional(from), mode, getRef(from));
+            }
+            case DELETE_RECORDS -> {
+                return new PartitionCommand.DeleteRecords(id, from.getLong(), getRef(from));
             }
             case GET_STATUS -> {
                 return new PartitionCommand.GetStatus(id, getRef(from));

@@ -38,7 +38,8 @@ public final class ReadHandler {
     /** A live view of the replica. */
     public interface Replica {
         /** Returns why the replica has stopped, or null while it is running. */
-        @Nullable String problem();
+        @Nullable
+        String problem();
 
         /** Returns whether the replica is the leader and knows the current commit index. */
         boolean isServing();
@@ -53,6 +54,12 @@ public final class ReadHandler {
 
         /** Returns the offsets. As for {@link #log()}, the log must be open. */
         PartitionOffsets offsets();
+
+        /** Returns the first readable offset. It is not tied to the first offset in {@link #log()}. */
+        long logStartOffset();
+
+        /** Returns false after a start, until the replica has learned the commit index and replayed the log up to it. */
+        boolean isLogStartOffsetKnown();
 
         /** Reports corruption that a read encountered. */
         void onCorruption(String problem);
@@ -248,17 +255,20 @@ public final class ReadHandler {
     }
 
     private void serve(GetOffsets get) {
-        if (!replica.isServing() && replica.offsets().commitIndex() == 0) {
+        if (!replica.isServing() && !replica.isLogStartOffsetKnown()) {
             reject(get); // the replica has just started and does not know the commit index yet
         } else if (get.timestampMillis().isEmpty()) {
             respond(get, offsets(get, replica.offsets().highWatermark(), Optional.empty()));
         } else {
             long highWatermark = replica.offsets().highWatermark();
             actor.pipeToSelf(
-                    replica.log()
-                            .findTimestamp(
+                    new TimestampSearch(
+                                    replica.log(),
                                     get.timestampMillis().getAsLong(),
-                                    replica.offsets().commitIndex()),
+                                    replica.logStartOffset(),
+                                    replica.offsets().commitIndex(),
+                                    actor.getExecutionContext())
+                            .start(highWatermark),
                     (found, failure) ->
                             new TimestampFound(get, highWatermark, found == null ? Optional.empty() : found, failure));
         }
@@ -268,6 +278,10 @@ public final class ReadHandler {
         GetOffsets get = search.get();
         if (search.failure() != null) {
             respond(get, onReadFailure(get.requestId(), "timestamps", search.failure()));
+        } else if (search.found()
+                .filter(found -> found.offset() < replica.logStartOffset())
+                .isPresent()) {
+            serve(get); // the record was deleted during the search
         } else if (search.found().isEmpty() && !replica.isServing()) {
             reject(get); // the leader may have a matching record
         } else {
@@ -276,13 +290,15 @@ public final class ReadHandler {
     }
 
     private PartitionReply offsets(GetOffsets get, long highWatermark, Optional<OffsetAndTimestamp> found) {
-        return new PartitionReply.Offsets(get.requestId(), replica.log().startOffset(), highWatermark, found);
+        return new PartitionReply.Offsets(
+                get.requestId(), replica.logStartOffset(), Math.max(highWatermark, replica.logStartOffset()), found);
     }
 
     private void serve(Fetch fetch) {
-        long earliest = replica.log().startOffset();
+        long earliest = replica.logStartOffset();
         long latest = replica.offsets().highWatermark();
-        if ((fetch.offset() < earliest || fetch.offset() > latest) && !replica.isServing()) {
+        if (!replica.isServing()
+                && (fetch.offset() < earliest || fetch.offset() > latest || !replica.isLogStartOffsetKnown())) {
             reject(fetch); // the leader may have this offset
         } else if (fetch.offset() > latest && !fetch.mode().linearizable()) {
             read(fetch.linearizable()); // a newer leader may have this offset
@@ -329,6 +345,8 @@ public final class ReadHandler {
         Fetch fetch = read.fetch();
         if (read.failure() == null) {
             delayOrRespond(fetch, LogSlice.from(read.entries(), fetch.offset(), maxBytes(fetch)));
+        } else if (fetch.offset() < replica.logStartOffset()) {
+            serve(fetch); // the records were deleted during the read
         } else {
             respond(fetch, onReadFailure(fetch.requestId(), "offset " + fetch.offset(), read.failure()));
         }
@@ -361,7 +379,7 @@ public final class ReadHandler {
             PartitionReply fetched = new PartitionReply.Fetched(
                     fetch.requestId(),
                     batches,
-                    replica.log().startOffset(),
+                    replica.logStartOffset(),
                     replica.offsets().highWatermark());
             if (windows.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
                 load.fetched(batches.sizeBytes());

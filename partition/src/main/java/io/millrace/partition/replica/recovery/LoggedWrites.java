@@ -31,6 +31,9 @@ final class LoggedWrites {
             } else if (entry.type() == EntryType.TIME) {
                 found.add(new LogUpdate.TimeUpdate(
                         entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
+            } else if (entry.type() == EntryType.TRUNCATE_PREFIX) {
+                found.add(new LogUpdate.LogStartUpdate(
+                        entry.index(), PrefixTruncation.decode(entry.payload()).offset()));
             }
         }
         return found;

@@ -4,16 +4,18 @@ import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import java.util.List;
 import java.util.Optional;
 
 /**
- * The Raft state machine of a partition. Its only state is the producer state, because the records themselves stay in
- * the log.
+ * The Raft state machine of a partition. Its state is the producer state and the log start offset. The records
+ * themselves stay in the log.
  */
 public final class PartitionStateMachine implements StateMachine {
     private final Optional<DedupBounds> bounds;
+    private final long logStartOffsetMin;
     private ProducerState state;
 
     /** Creates a state machine without content deduplication. */
@@ -22,6 +24,17 @@ public final class PartitionStateMachine implements StateMachine {
     }
 
     public PartitionStateMachine(Optional<DedupBounds> bounds) {
+        this(bounds, 0);
+    }
+
+    /**
+     * Creates a state machine for building a snapshot.
+     *
+     * @param logStartOffsetMin the replica's current log start offset. The entry that set it usually follows the
+     *     snapshot's position, but the snapshot must show that the records it replaces were deleted on purpose.
+     */
+    public PartitionStateMachine(Optional<DedupBounds> bounds, long logStartOffsetMin) {
+        this.logStartOffsetMin = logStartOffsetMin;
         this.bounds = bounds;
         this.state = new ProducerState(bounds);
     }
@@ -34,12 +47,22 @@ public final class PartitionStateMachine implements StateMachine {
 
     @Override
     public Payload snapshot() {
+        state.advanceLogStartOffset(logStartOffsetMin);
         return Payload.wrap(state.toBytes());
     }
 
     @Override
     public void restore(Payload snapshot) {
         state = decodeState(snapshot, bounds);
+    }
+
+    /**
+     * Returns the log start offset in a snapshot, without decoding the rest. If it is below the snapshot's next offset,
+     * the records between them are still readable, from a compacted log.
+     */
+    public static long logStartOffset(Snapshot snapshot) {
+        Payload state = snapshot.state();
+        return ProducerState.logStartOffsetIn(state.array(), state.arrayOffset(), state.sizeBytes());
     }
 
     static ProducerState decodeState(Payload snapshot, Optional<DedupBounds> bounds) {

@@ -52,9 +52,6 @@ public final class ProducerStateManager {
         /** Called when more of the producer state has been loaded, possibly all of it. */
         void onProgress();
 
-        /** Called for a prefix truncation decision that may not have been executed before the last restart. */
-        void onPrefixTruncationFound(Entry decision);
-
         /** Called when replay hits a corrupted part of the log. */
         void onCorruption(String problem);
 
@@ -125,6 +122,11 @@ public final class ProducerStateManager {
     /** Returns whether all committed entries have been replayed. */
     public boolean hasAllCommitted() {
         return state().hasAllCommitted();
+    }
+
+    /** Returns the log start offset as of the committed entries that have been replayed. */
+    public long logStartOffset() {
+        return state().logStartOffset();
     }
 
     /** @throws IllegalStateException if the state is not fully loaded */
@@ -256,7 +258,6 @@ public final class ProducerStateManager {
             return;
         }
         state().replay(found.writes(), found.lastIndex());
-        found.truncations().forEach(listener::onPrefixTruncationFound);
         bytesSinceSaved += found.sizeBytes();
         continueReplay();
         listener.onProgress();

@@ -2,26 +2,21 @@ package io.millrace.partition.replica.recovery;
 
 import io.millrace.partition.producer.ProducerState.LogUpdate;
 import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
 import java.util.List;
 
 /**
- * The producer state and truncation decisions found in a range of the log.
+ * The producer state updates found in a range of the log.
  *
- * @param truncations the decisions to truncate the log prefix
  * @param lastIndex the last index of the range
  * @param sizeBytes the payload bytes that were read
  */
-record ReplayedEntries(List<LogUpdate> writes, List<Entry> truncations, long lastIndex, long sizeBytes) {
+record ReplayedEntries(List<LogUpdate> writes, long lastIndex, long sizeBytes) {
     static ReplayedEntries of(List<Entry> entries) {
         if (entries.isEmpty()) {
             throw new IllegalArgumentException("Log read returned no entries for a non-empty range");
         }
         return new ReplayedEntries(
                 LoggedWrites.extract(entries),
-                entries.stream()
-                        .filter(entry -> entry.type() == EntryType.TRUNCATE_PREFIX)
-                        .toList(),
                 entries.get(entries.size() - 1).index(),
                 entries.stream().mapToLong(entry -> entry.payload().sizeBytes()).sum());
     }

@@ -66,7 +66,7 @@ public final class KafkaErrors {
             case GROUP_FULL, TOO_MANY_GROUPS -> Errors.GROUP_MAX_SIZE_REACHED;
             case UNKNOWN_USER -> Errors.RESOURCE_NOT_FOUND;
             case USER_ALREADY_EXISTS -> Errors.DUPLICATE_RESOURCE;
-            case LAST_SUPER_USER -> Errors.POLICY_VIOLATION;
+            case LAST_SUPER_USER, POLICY_VIOLATION -> Errors.POLICY_VIOLATION;
             case INTERNAL_ERROR, ERROR_REASON_UNSPECIFIED, UNRECOGNIZED -> Errors.UNKNOWN_SERVER_ERROR;
         };
     }

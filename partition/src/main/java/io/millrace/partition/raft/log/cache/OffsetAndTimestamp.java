@@ -14,18 +14,23 @@ public record OffsetAndTimestamp(long offset, long timestampMillis) {
 
     /** Returns the first record in an entry with this timestamp or a later one. Decodes at most one batch. */
     static Optional<OffsetAndTimestamp> firstIn(Entry entry, long timestampMillis) {
+        return firstIn(entry, timestampMillis, 0);
+    }
+
+    /** Returns the first record in an entry with this timestamp or a later one, at or after {@code fromOffset}. */
+    public static Optional<OffsetAndTimestamp> firstIn(Entry entry, long timestampMillis, long fromOffset) {
         if (entry.type() != EntryType.DATA) {
             return Optional.empty();
         }
         Payload payload = entry.payload();
         for (RecordBatch batch :
                 RecordBatches.iterate(Bytes.wrap(payload.array(), payload.arrayOffset(), payload.sizeBytes()))) {
-            if (batch.maxTimestampMillis() < timestampMillis) {
+            if (batch.maxTimestampMillis() < timestampMillis || batch.lastOffset() < fromOffset) {
                 continue;
             }
             RecordCursor records = batch.cursor();
             while (records.next()) {
-                if (records.timestampMillis() >= timestampMillis) {
+                if (records.timestampMillis() >= timestampMillis && records.offset() >= fromOffset) {
                     return Optional.of(new OffsetAndTimestamp(records.offset(), records.timestampMillis()));
                 }
             }

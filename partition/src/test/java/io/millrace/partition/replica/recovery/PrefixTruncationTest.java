@@ -1,4 +1,4 @@
-package io.millrace.partition.replica;
+package io.millrace.partition.replica.recovery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class PrefixTruncationTest {
     @Test
     void encodingRoundTripsAndInvalidPayloadsAreRejected() {
-        PrefixTruncation decision = new PrefixTruncation(77, 1_700_000_000_000L);
+        PrefixTruncation decision = new PrefixTruncation(77);
         assertThat(PrefixTruncation.decode(decision.encode())).isEqualTo(decision);
         byte[] later = decision.encode().toByteArray();
         later[0] = 2;

@@ -1,0 +1,66 @@
+package io.millrace.broker.api.admin;
+
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteRecordsResponse;
+import java.util.Map;
+import java.util.concurrent.CompletionStage;
+
+/** The DeleteRecords operation, which asks a partition's leader to advance the log start offset (decision 014). */
+public final class RecordDeletion {
+    private final AccessControl access;
+    private final TopicLookup topics;
+    private final PartitionGateway gateway;
+    private final RequestTimeouts timeouts;
+
+    public RecordDeletion(
+            AccessControl access, TopicLookup topics, PartitionGateway gateway, RequestTimeouts timeouts) {
+        this.access = access;
+        this.topics = topics;
+        this.gateway = gateway;
+        this.timeouts = timeouts;
+    }
+
+    CompletionStage<DeleteRecordsResponse> deleteRecords(DeleteRecordsRequest request, RequestContext context) {
+        return access.change(
+                context,
+                Operation.DELETE,
+                Resource.topic(request.getTopic()),
+                "delete-records",
+                Map.of("partition", request.getPartition(), "beforeOffset", request.getBeforeOffset()),
+                () -> delete(request, context));
+    }
+
+    private CompletionStage<DeleteRecordsResponse> delete(DeleteRecordsRequest request, RequestContext context) {
+        if (TopicName.isInternal(request.getTopic())) {
+            throw new ApiError.InvalidRequest("topic", "records cannot be deleted from internal topics").asException();
+        }
+        TopicMetadata topic = topics.topic(request.getTopic());
+        PartitionTarget target = topics.partition(topic, request.getPartition());
+        TopicSettings settings = TopicSettings.of(topic.settings());
+        if (settings.isCompacted() && !settings.hasRetention()) {
+            throw new ApiError.PolicyViolation("Cannot delete records from topic " + topic.name()
+                            + ", because its cleanup.policy is compact. Set it to compact,delete first")
+                    .asException();
+        }
+        long deadline = gateway.nowMillis() + timeouts.timeoutMillis(context);
+        return gateway.send(target, new PartitionRequest.DeleteRecords(request.getBeforeOffset()), deadline)
+                .response()
+                .thenApply(reply -> DeleteRecordsResponse.newBuilder()
+                        .setLogStartOffset(((PartitionReply.Offsets) reply).logStartOffset())
+                        .build());
+    }
+}
