@@ -101,7 +101,8 @@ public final class RecordBatch {
     }
 
     /**
-     * Returns the offset of the first record. Until a leader appends the batch, this is whatever the producer wrote.
+     * Returns the offset of the first record, even if compaction has removed it. Until a leader appends the batch, this
+     * is whatever the producer wrote.
      */
     public long baseOffset() {
         return getLong(array, start + BatchLayout.BASE_OFFSET);
@@ -233,6 +234,25 @@ public final class RecordBatch {
      * @throws CorruptRecordBatchException BAD_CRC, or any reason of {@link #validateHeader()}
      */
     public void validate() {
+        validateChecksum();
+        validateHeader();
+    }
+
+    /**
+     * Like {@link #validate()}, but for a batch that was read from a partition. Compaction may have removed some or all
+     * of its records.
+     */
+    public void validateStored() {
+        validateChecksum();
+        validateHeader(isCompacted());
+    }
+
+    /** Returns whether the batch has fewer records than offsets. Producers must not send such a batch. */
+    private boolean isCompacted() {
+        return recordCount() >= 0 && recordCount() <= lastOffsetDelta();
+    }
+
+    private void validateChecksum() {
         int computed = BatchLayout.crcOf(array, start, size);
         if (computed != crc()) {
             // Report nothing else, because any field may be the corrupt one.
@@ -241,7 +261,6 @@ public final class RecordBatch {
                     0,
                     String.format("stored %08x, computed %08x over %d bytes", crc(), computed, size));
         }
-        validateHeader();
     }
 
     /**
@@ -251,6 +270,10 @@ public final class RecordBatch {
      *     BAD_TIMESTAMP or BAD_PRODUCER
      */
     public void validateHeader() {
+        validateHeader(false);
+    }
+
+    private void validateHeader(boolean compacted) {
         int unknownAttributes = attributes() & 0xffff & ~BatchLayout.KNOWN_ATTRIBUTES;
         if (unknownAttributes != 0) {
             throw corrupt(
@@ -258,14 +281,18 @@ public final class RecordBatch {
                     BatchLayout.ATTRIBUTES,
                     String.format("unknown attribute bits %04x", unknownAttributes));
         }
-        validateCount();
-        if (baseOffset() < 0 || baseOffset() > Long.MAX_VALUE - recordCount()) {
+        if (compacted) {
+            validateRecordsFit();
+        } else {
+            validateCount();
+        }
+        if (baseOffset() < 0 || baseOffset() > Long.MAX_VALUE - 1 - lastOffsetDelta()) {
             throw corrupt(
                     Reason.BAD_OFFSET,
                     BatchLayout.BASE_OFFSET,
                     "base offset " + baseOffset() + " is out of range for " + recordCount() + " records");
         }
-        validateTimestamps();
+        validateTimestamps(compacted);
         validateProducer();
     }
 
@@ -325,14 +352,14 @@ public final class RecordBatch {
 
     /**
      * Returns a cursor that validates each record as it reaches it. A compressed batch is fully decompressed by this
-     * call. Does not verify the checksum.
+     * call. Does not verify the checksum, and accepts a compacted batch.
      *
      * @param decompressedBytesMax the limit on the decompressed size of the records
      * @throws CorruptRecordBatchException BAD_COMPRESSION, TOO_LARGE, or any reason of {@link #validateHeader()}
      * @throws CompressionUnavailableException if the library of the batch's codec cannot be loaded
      */
     public RecordCursor cursor(int decompressedBytesMax) {
-        validateHeader();
+        validateHeader(isCompacted());
         Compression compression = compression();
         int section = position() + BatchLayout.RECORDS;
         Bytes stored = source.slice(section, position() + size);
@@ -379,6 +406,11 @@ public final class RecordBatch {
                     BatchLayout.LAST_OFFSET_DELTA,
                     "last offset delta " + lastOffsetDelta() + " does not match record count " + count);
         }
+        validateRecordsFit();
+    }
+
+    private void validateRecordsFit() {
+        int count = recordCount();
         int section = size - BatchLayout.RECORDS;
         if (compression() == Compression.NONE && count > section / BatchLayout.RECORD_SIZE_MIN) {
             throw corrupt(
@@ -388,7 +420,7 @@ public final class RecordBatch {
         }
     }
 
-    private void validateTimestamps() {
+    private void validateTimestamps(boolean compacted) {
         long base = baseTimestampMillis();
         long max = maxTimestampMillis();
         if (base < NO_TIMESTAMP) {
@@ -398,8 +430,8 @@ public final class RecordBatch {
             throw corrupt(Reason.BAD_TIMESTAMP, BatchLayout.MAX_TIMESTAMP, "invalid maximum timestamp " + max);
         }
         // With log append time, the maximum comes from the broker's clock and the base from the producer's, so they are
-        // not comparable.
-        if (max < base && timestampType() == TimestampType.CREATE_TIME) {
+        // not comparable. In a compacted batch, the base may belong to a removed record.
+        if (max < base && !compacted && timestampType() == TimestampType.CREATE_TIME) {
             throw corrupt(
                     Reason.BAD_TIMESTAMP,
                     BatchLayout.MAX_TIMESTAMP,

@@ -2,6 +2,7 @@ package io.millrace.protocol.record;
 
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.CorruptRecordBatchException.Reason;
+import java.io.ByteArrayOutputStream;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,7 @@ public final class RecordCursor {
 
     private final int sectionEnd;
     private final int count;
+    private final int lastOffsetDelta;
     private final long baseOffset;
     private final long baseTimestampMillis;
     private final long maxTimestampMillis;
@@ -39,6 +41,7 @@ public final class RecordCursor {
     private int at;
 
     private int index = -1;
+    private int offsetDelta = -1;
     private int recordStart;
     private long timestampMillis;
     private int keyAt;
@@ -64,6 +67,7 @@ public final class RecordCursor {
         this.sectionEnd = at + section.size();
         this.recordStart = at;
         this.count = batch.recordCount();
+        this.lastOffsetDelta = batch.lastOffsetDelta();
         this.baseOffset = batch.baseOffset();
         this.baseTimestampMillis = batch.baseTimestampMillis();
         this.maxTimestampMillis = batch.maxTimestampMillis();
@@ -100,10 +104,7 @@ public final class RecordCursor {
         }
         at++;
         readTimestamp(end);
-        int offsetDelta = readVarint(end);
-        if (offsetDelta != index) {
-            throw corrupt(Reason.BAD_OFFSET, "offset delta " + offsetDelta + " instead of " + index);
-        }
+        readOffsetDelta(end);
         keySize = readLength(end, "key");
         keyAt = skip(keySize);
         valueSize = readLength(end, "value");
@@ -121,7 +122,7 @@ public final class RecordCursor {
     }
 
     public long offset() {
-        return baseOffset + index;
+        return baseOffset + offsetDelta;
     }
 
     /**
@@ -173,6 +174,23 @@ public final class RecordCursor {
     /** Returns the encoded size of the record, including its length field. */
     public int sizeInBytes() {
         return at - recordStart;
+    }
+
+    /** Writes the encoded record, including its length field. */
+    void writeTo(ByteArrayOutputStream out) {
+        out.write(array, recordStart, sizeInBytes());
+    }
+
+    /** Offsets must increase and leave room for the remaining records. Only a compacted batch has room for gaps. */
+    private void readOffsetDelta(int end) {
+        int min = offsetDelta + 1;
+        int max = lastOffsetDelta - (count - 1 - index);
+        offsetDelta = readVarint(end);
+        if (offsetDelta < min || offsetDelta > max) {
+            throw corrupt(
+                    Reason.BAD_OFFSET,
+                    "offset delta " + offsetDelta + " instead of " + min + (min == max ? "" : " to " + max));
+        }
     }
 
     private void readTimestamp(int end) {

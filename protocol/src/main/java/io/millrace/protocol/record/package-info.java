@@ -12,7 +12,7 @@
  * <tr><td>17</td><td>crc</td><td>uint32</td><td>CRC32C of all bytes from attributes to the end</td></tr>
  * <tr><td>21</td><td>attributes</td><td>int16</td><td>bits 0–2 compression, 3 timestamp type (1: log append time), 4
  * transactional, 5 control; the others must be 0</td></tr>
- * <tr><td>23</td><td>lastOffsetDelta</td><td>int32</td><td>recordCount - 1, because offsets have no gaps</td></tr>
+ * <tr><td>23</td><td>lastOffsetDelta</td><td>int32</td><td>recordCount - 1, or more after compaction</td></tr>
  * <tr><td>27</td><td>baseTimestamp</td><td>int64</td><td>timestamp of the first record in ms since the epoch, or
  * -1</td></tr> <tr><td>35</td><td>maxTimestamp</td><td>int64</td><td>the largest timestamp, or the log append time of
  * all records</td></tr> <tr><td>43</td><td>producerId</td><td>int64</td><td>-1 if the producer is not
@@ -32,7 +32,8 @@
  * bytes</td><td>a length of -1 means null</td></tr> </table>
  *
  * <p>Validation is stricter than Kafka's where that is free, so that stored data is unambiguous. Unknown attribute
- * bits, lengths below -1, offset gaps and empty batches are rejected.
+ * bits, lengths below -1, offset gaps and empty batches are rejected. Only batches that are read from a compacted
+ * partition may have gaps or be empty.
  *
  * <p>Compressed records use the same framing as Kafka's clients. {@code Codec} decompresses them with bounded memory.
  *

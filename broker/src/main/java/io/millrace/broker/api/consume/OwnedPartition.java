@@ -63,6 +63,8 @@ final class OwnedPartition {
     /** The highest offset that the client has committed, or the start position. Never above {@link #position}. */
     private long processed = UNKNOWN;
 
+    private final UncommittedRecords uncommitted = new UncommittedRecords();
+
     private boolean commitDue;
     private boolean commitInFlight;
     /** Whether the group's committed offset is beyond the end of the log, so that a commit must move it back. */
@@ -155,9 +157,20 @@ final class OwnedPartition {
             bufferIndex = 0;
             return;
         }
+        if (phase == Phase.READING && isSameTopic && fetched.message().getNextOffset() > position) {
+            skipTo(fetched.message().getNextOffset());
+        }
         fetched.onSent().run();
         if (!isSameTopic) {
             backOff(); // The topic was recreated, and the coordinator is about to revoke this partition.
+        }
+    }
+
+    /** Skips offsets whose records were removed by compaction. The client has nothing to commit for them. */
+    private void skipTo(long offset) {
+        position = offset;
+        if (uncommittedRecords() == 0) {
+            commit(offset);
         }
     }
 
@@ -208,6 +221,7 @@ final class OwnedPartition {
         List<Record> records = response.getRecordsList().subList(bufferIndex, end);
         bufferIndex = end;
         position = records.get(records.size() - 1).getOffset() + 1;
+        uncommitted.add(position, records.size());
         if (end == response.getRecordsCount()) {
             dropBuffer();
         }
@@ -240,13 +254,14 @@ final class OwnedPartition {
     }
 
     long uncommittedRecords() {
-        return position - processed;
+        return uncommitted.count();
     }
 
     /** Accepts a commit up to {@link #position}, and returns whether it covers any new record. */
     boolean commit(long offset) {
         boolean advances = offset > processed;
         processed = Math.max(processed, offset);
+        uncommitted.removeBefore(processed);
         commitDue = true;
         return advances;
     }

@@ -58,10 +58,8 @@ final class FetchResult {
                     .toList();
             return new FetchResult(List.of(), ByteString.copyFrom(pieces), read.nextOffset(), fetched);
         }
-        List<Record> records = decode(read, offset, bytesMax);
-        long next = records.isEmpty()
-                ? read.nextOffset()
-                : records.get(records.size() - 1).getOffset() + 1;
+        List<Record> records = new ArrayList<>();
+        long next = decode(read, offset, bytesMax, records);
         return new FetchResult(records, ByteString.EMPTY, next, fetched);
     }
 
@@ -124,8 +122,8 @@ final class FetchResult {
                 .build();
     }
 
-    private static List<Record> decode(LogSlice slice, long fromOffset, int bytesMax) {
-        List<Record> records = new ArrayList<>();
+    /** Adds the records to the list and returns the offset to fetch next, which skips any gap after the last one. */
+    private static long decode(LogSlice slice, long fromOffset, int bytesMax, List<Record> records) {
         long size = 0;
         for (RecordBatch batch : slice.batches()) {
             if (batch.lastOffset() < fromOffset) {
@@ -138,12 +136,12 @@ final class FetchResult {
                 }
                 size += cursor.sizeInBytes();
                 if (size > bytesMax && !records.isEmpty()) {
-                    return records;
+                    return cursor.offset();
                 }
                 records.add(toRecord(cursor, batch.isCompressed()));
             }
         }
-        return records;
+        return slice.nextOffset();
     }
 
     /**

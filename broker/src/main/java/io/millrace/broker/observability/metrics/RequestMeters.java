@@ -91,7 +91,7 @@ public final class RequestMeters implements RequestListener {
             LogSlice batches = fetched.batches();
             counters.fetchRequests.increment();
             if (!batches.isEmpty()) {
-                counters.fetchRecords.add(batches.nextOffset() - Math.max(batches.baseOffset(), typed.offset()));
+                counters.fetchRecords.add(batches.recordCount(typed.offset()));
                 counters.fetchBytes.add(batches.sizeBytes());
             }
             fetch.record(nanos, TimeUnit.NANOSECONDS);

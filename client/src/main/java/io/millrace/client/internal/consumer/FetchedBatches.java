@@ -73,7 +73,8 @@ final class FetchedBatches {
      * @throws MillraceException CORRUPT_BATCH if a batch fails validation, or COMPRESSION_UNAVAILABLE if its codec
      *     cannot be loaded
      */
-    @Nullable RecordCursor next() {
+    @Nullable
+    RecordCursor next() {
         try {
             while (true) {
                 RecordCursor cursor = records;
@@ -89,7 +90,7 @@ final class FetchedBatches {
                     return null;
                 }
                 RecordBatch batch = batches.next();
-                batch.validate();
+                batch.validateStored();
                 records = batch.isControl() || batch.nextOffset() <= fromOffset ? null : batch.cursor();
             }
         } catch (CorruptRecordBatchException e) {

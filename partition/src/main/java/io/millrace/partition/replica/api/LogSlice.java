@@ -137,18 +137,35 @@ public final class LogSlice {
         return batches;
     }
 
-    /** Returns the offset of the first record. The slice must not be empty. */
+    /** Returns the base offset of the first batch. The slice must not be empty. */
     public long baseOffset() {
         return files != null ? files.baseOffset() : OFFSETS.baseOffset(chunks.get(0));
     }
 
-    /** Returns the offset after the last record. The slice must not be empty. */
+    /** Returns the offset after the last batch. The slice must not be empty. */
     public long nextOffset() {
         if (files != null) {
             return files.nextOffset();
         }
-        Payload last = chunks.get(chunks.size() - 1);
-        return OFFSETS.nextOffset(last, OFFSETS.baseOffset(last));
+        long next = 0;
+        for (RecordBatch batch : batchesIn(chunks.get(chunks.size() - 1))) {
+            next = batch.nextOffset();
+        }
+        return next;
+    }
+
+    /** Returns the number of records from this offset on. It may be too high if the first batch is compacted. */
+    public long recordCount(long fromOffset) {
+        if (files != null) {
+            return files.nextOffset() - Math.max(files.baseOffset(), fromOffset);
+        }
+        long count = 0;
+        for (Payload chunk : chunks) {
+            for (RecordBatch batch : batchesIn(chunk)) {
+                count += Math.min(batch.recordCount(), batch.nextOffset() - fromOffset);
+            }
+        }
+        return count;
     }
 
     /** Compares by content, regardless of chunk boundaries. */

@@ -1,0 +1,154 @@
+package io.millrace.partition.replica.compaction;
+
+import io.millrace.partition.raft.log.EntriesUnavailableException;
+import io.millrace.partition.raft.log.SegmentedLog;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
+
+/**
+ * The queue of a broker's cleaning rounds. They run one at a time, in order, on a background thread that exists only
+ * while there is work. Each replica has at most one round in the queue, which bounds the queue and lets every partition
+ * take its turn. Thread-safe.
+ */
+public final class CompactionScheduler {
+    /** The throttle sleeps in steps of at most this, so that it notices a cancellation. */
+    private static final long PAUSE_NANOS_MAX = Duration.ofMillis(100).toNanos();
+
+    /** Shorter pauses are accumulated. */
+    private static final long PAUSE_NANOS_MIN = Duration.ofMillis(5).toNanos();
+
+    /**
+     * @param keyTableBytes the memory of a round's key table
+     * @param bytesPerSecond the limit on the bytes read plus the bytes written
+     */
+    public record Settings(long keyTableBytes, long bytesPerSecond) {}
+
+    /** Thrown instead of starting a round whose result might not fit on the disk. */
+    static final class InsufficientSpaceException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        InsufficientSpaceException(long neededBytes, long spareBytes) {
+            super("the round may need " + neededBytes + " bytes, but only " + Math.max(0, spareBytes)
+                    + " bytes are free above disk-reserve. Free some disk space");
+        }
+    }
+
+    private final Executor thread =
+            new ThreadPoolExecutor(0, 1, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), task -> {
+                Thread cleaner = new Thread(task, "millrace-log-cleaner");
+                cleaner.setDaemon(true);
+                return cleaner;
+            });
+    private final Settings settings;
+    private final LongSupplier spareBytes;
+    private final LongSupplier latestMillis;
+    private final LongAdder rounds = new LongAdder();
+    private final LongAdder bytes = new LongAdder();
+    private final LongAdder failures = new LongAdder();
+
+    /**
+     * @param spareBytes the disk space that a round may use
+     * @param latestMillis the time in epoch milliseconds, which may be too late but must not be too early
+     */
+    public CompactionScheduler(Settings settings, LongSupplier spareBytes, LongSupplier latestMillis) {
+        this.settings = settings;
+        this.spareBytes = spareBytes;
+        this.latestMillis = latestMillis;
+    }
+
+    /**
+     * Queues a round. Cancelling the result stops the round at its next batch.
+     *
+     * @return whether a new compacted log was installed; false if the log was truncated, reset or closed meanwhile
+     */
+    CompletableFuture<Boolean> clean(SegmentedLog log, CleaningPlan plan) {
+        CompletableFuture<Boolean> result = new CompletableFuture<>();
+        thread.execute(() -> {
+            try {
+                result.complete(!result.isCancelled() && run(log, plan, result));
+            } catch (EntriesUnavailableException | CancellationException obsolete) {
+                result.complete(false);
+            } catch (IOException | RuntimeException | OutOfMemoryError e) {
+                if (result.completeExceptionally(e)) {
+                    failures.increment();
+                }
+            }
+        });
+        return result;
+    }
+
+    private boolean run(SegmentedLog log, CleaningPlan plan, CompletableFuture<?> result) throws IOException {
+        long spare = spareBytes.getAsLong();
+        if (spare < plan.inputBytes()) {
+            throw new InsufficientSpaceException(plan.inputBytes(), spare);
+        }
+        int keysMax = Math.toIntExact(Math.max(1, settings.keyTableBytes() / KeyTable.BYTES_PER_KEY));
+        boolean installed =
+                LogCleaner.clean(log, plan, keysMax, new Throttle(result)).isPresent();
+        log.closeReadFiles(); // the log may otherwise be idle
+        rounds.add(installed ? 1 : 0);
+        return installed;
+    }
+
+    /** Returns the number of completed rounds. */
+    public long rounds() {
+        return rounds.sum();
+    }
+
+    /** Returns the bytes that rounds have read and written. */
+    public long bytes() {
+        return bytes.sum();
+    }
+
+    /** Returns the number of rounds that failed or were skipped for lack of disk space. */
+    public long failures() {
+        return failures.sum();
+    }
+
+    private final class Throttle implements LogCleaner.Control {
+        private final CompletableFuture<?> result;
+        /** The time before which the bytes so far exceed the rate. */
+        private long dueNanos = System.nanoTime();
+
+        Throttle(CompletableFuture<?> result) {
+            this.result = result;
+        }
+
+        @Override
+        public void onProgress(int count) throws IOException {
+            bytes.add(count);
+            // A slow phase earns only a short burst.
+            long nowNanos = System.nanoTime();
+            dueNanos = nowNanos
+                    + Math.max(dueNanos - nowNanos, -PAUSE_NANOS_MAX)
+                    + count * 1_000_000_000L / settings.bytesPerSecond();
+            while (!result.isCancelled()) {
+                long pauseNanos = dueNanos - System.nanoTime();
+                if (pauseNanos < PAUSE_NANOS_MIN) {
+                    return;
+                }
+                try {
+                    TimeUnit.NANOSECONDS.sleep(Math.min(pauseNanos, PAUSE_NANOS_MAX));
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new InterruptedIOException("the cleaner was interrupted");
+                }
+            }
+            throw new CancellationException();
+        }
+
+        @Override
+        public long nowMillis() {
+            return latestMillis.getAsLong();
+        }
+    }
+}

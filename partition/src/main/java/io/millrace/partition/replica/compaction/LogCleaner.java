@@ -1,0 +1,208 @@
+package io.millrace.partition.replica.compaction;
+
+import io.millrace.partition.raft.log.CompactedLog;
+import io.millrace.partition.raft.log.CompactedLog.Frame;
+import io.millrace.partition.raft.log.CompactedLogStore;
+import io.millrace.partition.raft.log.CompactedLogSummary;
+import io.millrace.partition.raft.log.CompactedLogWriter;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.RecordCursor;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One round of log compaction. It finds the latest offset of each key in the records that have not been cleaned yet,
+ * and then copies the surviving records of the compacted log and of the segments into a new compacted log. It never
+ * changes the Raft log, which may be written concurrently.
+ */
+public final class LogCleaner {
+    private static final int READ_BYTES = 256 << 10;
+
+    /** The environment of a round. */
+    public interface Control {
+        /** Called for each batch that is read or written. May block to throttle the round, or throw to cancel it. */
+        void onProgress(int bytes) throws IOException;
+
+        /** Returns the time from which the retention of new tombstones is measured. It must not be too early. */
+        long nowMillis();
+    }
+
+    private interface FrameVisitor {
+        /** Returns whether to continue. */
+        boolean visit(Frame frame) throws IOException;
+    }
+
+    private final SegmentedLog log;
+    private final CleaningPlan plan;
+    private final Control control;
+    private final @Nullable CompactedLog previous;
+    private final long startOffset;
+    /** The first offset that is read from the segments instead of the previous file. */
+    private final long segmentsOffset;
+
+    /** The offset up to which keys have been compacted or are in the key table. */
+    private long cleanOffset;
+
+    private long endOffset;
+    private boolean keptTombstone;
+
+    private LogCleaner(SegmentedLog log, CleaningPlan plan, Control control, @Nullable CompactedLog previous) {
+        this.log = log;
+        this.plan = plan;
+        this.control = control;
+        this.previous = previous;
+        CompactedLogSummary file = previous == null ? null : previous.summary();
+        this.startOffset = Math.max(plan.logStartOffset(), file == null ? log.logStartOffset() : file.startOffset());
+        this.segmentsOffset = Math.max(startOffset, file == null ? 0 : file.endOffset());
+        this.cleanOffset = Math.max(startOffset, file == null ? 0 : file.cleanOffset());
+        this.endOffset = segmentsOffset;
+    }
+
+    /**
+     * Runs a round and durably installs its result. The caller may then truncate the Raft log up to
+     * {@link CleaningPlan#lastReplacedIndex}. A failed round leaves the old or the new compacted log.
+     *
+     * @param keysMax the capacity of the key table, at least 1. If it fills up, the next round continues at that record.
+     * @return the new compacted log, or empty if there were no records or the log was replaced during the round
+     * @throws io.millrace.partition.raft.log.EntriesUnavailableException if the log was truncated, reset or closed
+     */
+    public static Optional<CompactedLogSummary> clean(SegmentedLog log, CleaningPlan plan, int keysMax, Control control)
+            throws IOException {
+        CompactedLogStore store = log.compacted();
+        // Create the pending file first, so that its installation detects any change after the previous file is opened.
+        try (CompactedLogStore.PendingFile pending = store.createPending();
+                CompactedLog previous = store.open()) {
+            LogCleaner round = new LogCleaner(log, plan, control, previous);
+            KeyTable keys = round.readKeys(keysMax);
+            if (round.endOffset == round.startOffset) {
+                return Optional.empty();
+            }
+            CompactedLogSummary result = round.copy(keys, new CompactedLogWriter(pending, round.startOffset));
+            return store.installIfUnchanged(pending) ? Optional.of(result) : Optional.empty();
+        }
+    }
+
+    /** Fills the key table, and advances {@code cleanOffset} and {@code endOffset} as far as it reaches. */
+    private KeyTable readKeys(int keysMax) throws IOException {
+        long limit = plan.lastIndex() < log.firstIndex()
+                ? segmentsOffset
+                : Math.max(segmentsOffset, log.nextOffsetAt(plan.lastIndex()));
+        KeyTable keys = new KeyTable((int) Math.min(keysMax, limit - cleanOffset));
+        scan(cleanOffset, limit, frame -> {
+            RecordBatch batch = frame.batch();
+            endOffset = Math.max(endOffset, batch.nextOffset());
+            if (isCompactable(batch)) {
+                for (RecordCursor record = batch.cursor(); record.next(); ) {
+                    Bytes key = record.key();
+                    if (record.offset() >= cleanOffset && key != null && !keys.put(key, record.offset())) {
+                        cleanOffset = record.offset();
+                        return false;
+                    }
+                }
+            }
+            cleanOffset = batch.nextOffset();
+            return true;
+        });
+        return keys;
+    }
+
+    private CompactedLogSummary copy(KeyTable keys, CompactedLogWriter writer) throws IOException {
+        scan(startOffset, endOffset, frame -> {
+            keptTombstone = false;
+            RecordBatch batch = isCompactable(frame.batch())
+                    ? RecordBatchFilter.retain(frame.batch(), record -> survives(record, frame, keys))
+                    : frame.batch();
+            // The last batch stays even if it is empty, so that a consumer's position reaches the end of the file.
+            if (batch.recordCount() > 0 || batch.nextOffset() == endOffset) {
+                writer.append(batch, tombstoneMillis(frame));
+                control.onProgress(batch.sizeInBytes());
+            }
+            return true;
+        });
+        return writer.finish(cleanOffset, control.nowMillis());
+    }
+
+    /**
+     * Returns whether the batch's records can replace and be replaced by others. Transactional and control batches are
+     * copied unchanged, because the cleaner does not know which transactions were aborted.
+     */
+    private static boolean isCompactable(RecordBatch batch) {
+        return !batch.isControl() && !batch.isTransactional();
+    }
+
+    private boolean survives(RecordCursor record, Frame frame, KeyTable keys) {
+        Bytes key = record.key();
+        // As in Kafka, records without a key are removed. They were written before the topic became compacted.
+        if (record.offset() < startOffset || key == null || keys.get(key) > record.offset()) {
+            return false;
+        }
+        if (record.value() != null) {
+            return true;
+        }
+        boolean expired = frame.tombstoneMillis() != CompactedLog.NO_TOMBSTONES
+                && frame.tombstoneMillis() <= plan.tombstonesUntilMillis();
+        keptTombstone |= !expired;
+        return !expired;
+    }
+
+    /** The retention of a batch's tombstones starts when all older records of their keys have been removed. */
+    private long tombstoneMillis(Frame frame) {
+        if (!keptTombstone || frame.batch().nextOffset() > cleanOffset) {
+            return CompactedLog.NO_TOMBSTONES;
+        }
+        return frame.tombstoneMillis() == CompactedLog.NO_TOMBSTONES
+                ? CompactedLog.WHEN_COMPLETED
+                : frame.tombstoneMillis();
+    }
+
+    /** Visits the batches that end after {@code from}, up to {@code until}, which must be the end of a batch. */
+    private void scan(long from, long until, FrameVisitor visitor) throws IOException {
+        if (previous != null && from < segmentsOffset) {
+            CompactedLog.Cursor cursor = previous.cursor(from);
+            for (Frame frame = cursor.next(); frame != null; frame = cursor.next()) {
+                if (!visit(frame, visitor)) {
+                    return;
+                }
+            }
+        }
+        if (segmentsOffset < until) {
+            scanSegments(until, visitor);
+        }
+    }
+
+    private void scanSegments(long until, FrameVisitor visitor) throws IOException {
+        long index = log.indexOfOffset(segmentsOffset);
+        while (true) {
+            List<Entry> entries = log.read(index, plan.lastIndex(), READ_BYTES);
+            if (entries.isEmpty()) {
+                throw new IOException("the log ends at entry " + (index - 1) + ", before offset " + until);
+            }
+            index += entries.size();
+            for (Entry entry : entries) {
+                Payload data = entry.type() == EntryType.DATA ? entry.payload() : Payload.EMPTY;
+                for (RecordBatch batch :
+                        RecordBatches.iterate(Bytes.wrap(data.array(), data.arrayOffset(), data.sizeBytes()))) {
+                    if (batch.nextOffset() > segmentsOffset
+                            && (!visit(new Frame(batch, CompactedLog.NO_TOMBSTONES), visitor)
+                                    || batch.nextOffset() >= until)) {
+                        return;
+                    }
+                }
+            }
+        }
+    }
+
+    private boolean visit(Frame frame, FrameVisitor visitor) throws IOException {
+        control.onProgress(frame.batch().sizeInBytes());
+        return visitor.visit(frame);
+    }
+}

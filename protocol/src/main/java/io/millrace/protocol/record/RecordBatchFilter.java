@@ -1,0 +1,52 @@
+package io.millrace.protocol.record;
+
+import io.millrace.protocol.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.util.function.Predicate;
+
+/** The removal of records from a stored batch, for log compaction. */
+public final class RecordBatchFilter {
+    private RecordBatchFilter() {}
+
+    /**
+     * Returns a batch with the records that match, or the same batch if all of them do. The records keep their bytes.
+     * The batch keeps its offset range, leader epoch, producer fields and attributes, except that an empty batch is not
+     * compressed.
+     *
+     * @param keep called once for each record, in order; must not advance the cursor
+     * @throws CorruptRecordBatchException if the batch is invalid
+     * @throws CompressionUnavailableException if the library of the batch's codec cannot be loaded
+     */
+    public static RecordBatch retain(RecordBatch batch, Predicate<RecordCursor> keep) {
+        ByteArrayOutputStream records = new ByteArrayOutputStream();
+        int count = 0;
+        long maxTimestamp = RecordBatch.NO_TIMESTAMP;
+        for (RecordCursor cursor = batch.cursor(); cursor.next(); ) {
+            if (keep.test(cursor)) {
+                cursor.writeTo(records);
+                count++;
+                maxTimestamp = Math.max(maxTimestamp, cursor.timestampMillis());
+            }
+        }
+        if (count == batch.recordCount()) {
+            return batch;
+        }
+        Bytes section = Bytes.wrap(records.toByteArray());
+        if (count > 0 && batch.isCompressed()) {
+            section = Codec.compress(batch.compression(), section);
+        }
+        byte[] array = new byte[BatchLayout.RECORDS + section.size()];
+        batch.bytes().slice(0, BatchLayout.RECORDS).copyTo(array, 0);
+        section.copyTo(array, BatchLayout.RECORDS);
+        if (count == 0) {
+            int attributes = BatchLayout.getShort(array, BatchLayout.ATTRIBUTES);
+            BatchLayout.putShort(array, BatchLayout.ATTRIBUTES, (short) (attributes & ~BatchLayout.CODEC_MASK));
+        } else {
+            BatchLayout.putLong(array, BatchLayout.MAX_TIMESTAMP, maxTimestamp);
+        }
+        BatchLayout.putInt(array, BatchLayout.BATCH_LENGTH, array.length - BatchLayout.LENGTH_OVERHEAD);
+        BatchLayout.putInt(array, BatchLayout.RECORD_COUNT, count);
+        BatchLayout.putInt(array, BatchLayout.CRC, BatchLayout.crcOf(array, 0, array.length));
+        return RecordBatch.at(Bytes.wrap(array), 0);
+    }
+}
