@@ -39,6 +39,8 @@ import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import io.millrace.broker.api.fetch.LeaderReadApi;
+import io.millrace.broker.api.metadata.MetadataApi;
 
 /**
  * All operations of a broker, as the listeners see them. Thread-safe.
@@ -50,6 +52,8 @@ import java.util.function.Supplier;
 public record Apis(
         ProduceApi produce,
         FetchApi fetch,
+        LeaderReadApi leaderReads,
+        MetadataApi metadata,
         GroupApi groups,
         ConsumeApi consume,
         AdminApi admin,
@@ -185,6 +189,8 @@ public record Apis(
         return new Apis(
                 produce,
                 fetch,
+                new LeaderReadApi(access, backend.topics(), leaders, timeouts, errors, settings.partition().fetchBytesMax(), executor),
+                new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
                 groups,
                 consume,
                 admin,

@@ -96,6 +96,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private final int brokerId;
     private final Supplier<String> clusterId;
+    private final LeaderView view;
     private final Map<PartitionKey, Leader> leaders;
     /** The claims of the local replicas that currently lead. */
     private final Map<PartitionKey, Claim> ownClaims = new HashMap<>();
@@ -128,6 +129,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         this.clusterId = clusterId;
         this.timers = timers;
         this.brokerId = brokerId;
+        this.view = view;
         this.leaders = view.leaders();
         ActorRef<Receptionist.Listing> listings = context.messageAdapter(
                 Receptionist.Listing.class, listing -> new Listing(listing.getServiceInstances(KEY)));
@@ -318,6 +320,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     }
 
     private void notifySubscribers(PartitionKey key) {
+        view.onChanged(key);
         subscribers.forEach(subscriber -> subscriber.tell(new LeaderChanged(key)));
     }
 }

@@ -4,13 +4,35 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
+import java.time.Duration;
+import java.util.OptionalLong;
 
 /** A thread-safe view of the leaders that a {@link LeaderDirectory} knows. */
 public final class LeaderView {
     private final Map<PartitionKey, Leader> leaders = new ConcurrentHashMap<>();
 
+    private volatile OptionalLong lastLossNanos = OptionalLong.empty();
+
     public Optional<Leader> leaderOf(PartitionKey partition) {
         return Optional.ofNullable(leaders.get(partition));
+    }
+
+    /** Returns the leader if it is reachable and accepts requests. */
+    public Optional<Leader> readyLeaderOf(PartitionKey partition) {
+        return leaderOf(partition).filter(leader -> leader.readyRef() != null);
+    }
+
+    /** Returns whether any partition has lost its leader, or has started an election, within this time. */
+    public boolean lostLeaderWithin(Duration time) {
+        OptionalLong loss = lastLossNanos;
+        return loss.isPresent() && System.nanoTime() - loss.getAsLong() < time.toNanos();
+    }
+
+    /** Records that the directory has changed the partition's entry. */
+    void onChanged(PartitionKey partition) {
+        if (leaderOf(partition).filter(leader -> leader.readyRef() == null).isPresent()) {
+            lastLossNanos = OptionalLong.of(System.nanoTime());
+        }
     }
 
     /** Returns the number of partitions that a broker leads and serves. */

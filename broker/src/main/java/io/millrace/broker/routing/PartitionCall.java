@@ -5,6 +5,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.OptionalInt;
 
 /**
  * A request in flight. Its response is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched},
@@ -15,6 +16,7 @@ public final class PartitionCall {
     private final PartitionTarget target;
     private final PartitionRequest request;
     private final long deadlineMillis;
+    private final OptionalInt requiredLeader;
     private final ActorRef<RequestRouter.Command> router;
     private final CompletableFuture<PartitionReply> response = new CompletableFuture<>();
     private volatile boolean cancelled;
@@ -23,10 +25,12 @@ public final class PartitionCall {
             PartitionTarget target,
             PartitionRequest request,
             long deadlineMillis,
+            OptionalInt requiredLeader,
             ActorRef<RequestRouter.Command> router) {
         this.target = target;
         this.request = request;
         this.deadlineMillis = deadlineMillis;
+        this.requiredLeader = requiredLeader;
         this.router = router;
     }
 
@@ -69,6 +73,11 @@ public final class PartitionCall {
     /** Returns the deadline on the router's clock. */
     long deadlineMillis() {
         return deadlineMillis;
+    }
+
+    /** Returns the only broker that may serve the call, or empty if the call follows the leader. */
+    OptionalInt requiredLeader() {
+        return requiredLeader;
     }
 
     boolean isCancelled() {

@@ -7,6 +7,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
+import java.util.OptionalInt;
 
 /**
  * The entry point for requests to partitions. It admits requests up to its limits, rejects the rest, and passes each
@@ -51,9 +52,20 @@ public final class PartitionGateway {
     }
 
     public PartitionCall send(PartitionTarget target, PartitionRequest request, long deadlineMillis) {
+        return send(target, request, deadlineMillis, OptionalInt.empty());
+    }
+
+    /**
+     * Sends a request.
+     *
+     * @param requiredLeader if present, the request fails with NO_LEADER as soon as this broker does not lead the
+     *     partition, instead of following the leader
+     */
+    public PartitionCall send(
+            PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
         ActorRef<RequestRouter.Command> router =
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
-        PartitionCall call = new PartitionCall(target, request, deadlineMillis, router);
+        PartitionCall call = new PartitionCall(target, request, deadlineMillis, requiredLeader, router);
         int size = request.sizeBytes();
         int requestsMax = pendingRequestsMax.getAsInt();
         long bytesMax = pendingBytesMax.getAsLong();

@@ -43,6 +43,9 @@ import org.jspecify.annotations.Nullable;
  *  sent      leader replaced or unreachable       waiting if retriable, otherwise outcome unknown
  *  sent      deadline                             outcome unknown for a write, no leader for a read
  * </pre>
+ *
+ * <p>A request with a required leader is neither retried nor held for another leader. It fails instead, and its client
+ * finds the leader itself.
  */
 public final class RequestRouter extends AbstractBehavior<RequestRouter.Command> {
     /** The retry delay after a "not leader" response while the directory knows no other leader, and after a full send window. */
@@ -189,6 +192,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             call.fail(new ApiError.RequestTimedOut());
             return this;
         }
+        if (lacksRequiredLeader(call)) {
+            call.fail(noLeader(call.target()));
+            return this;
+        }
         Pending request = new Pending(++lastId, call);
         pending.put(request.id, request);
         byCall.put(call, request);
@@ -277,6 +284,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         PartitionKey key = request.call.target().key();
         if (request.call.isCancelled()) {
             drop(request);
+        } else if (request.call.requiredLeader().isPresent()) {
+            fail(request, unavailable(request));
         } else {
             backToWaiting(queues.get(key), request);
         }
@@ -307,6 +316,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                 } else {
                     backToWaiting(partitionQueue, request);
                 }
+            }
+            if (request.sentTo == null && lacksRequiredLeader(request.call)) {
+                fail(request, noLeader(request.call.target()));
             }
         }
         sendWaiting(message.partition());
@@ -360,9 +372,24 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         if (request.sentTo != null && request.call.request().isChange()) {
             return outcomeUnknown(target, "the request timed out before the leader responded");
         }
-        if (request.problem != null) {
-            return new ApiError.ReplicaFailed(target.topic(), target.partition(), request.problem);
-        }
+        return unavailable(request);
+    }
+
+    private ApiError unavailable(Pending request) {
+        PartitionTarget target = request.call.target();
+        return request.problem == null
+                ? noLeader(target)
+                : new ApiError.ReplicaFailed(target.topic(), target.partition(), request.problem);
+    }
+
+    private boolean lacksRequiredLeader(PartitionCall call) {
+        return call.requiredLeader().isPresent()
+                && view.readyLeaderOf(call.target().key())
+                        .filter(leader -> leader.broker().equals(call.requiredLeader()))
+                        .isEmpty();
+    }
+
+    private ApiError noLeader(PartitionTarget target) {
         OptionalInt leader = view.leaderOf(target.key()).map(Leader::broker).orElse(OptionalInt.empty());
         Optional<String> address = leader.isPresent() ? clientAddressOf.apply(leader.getAsInt()) : Optional.empty();
         return new ApiError.NoLeader(target.topic(), target.partition(), leader, address);

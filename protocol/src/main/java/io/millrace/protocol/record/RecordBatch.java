@@ -224,6 +224,10 @@ public final class RecordBatch {
      */
     public void setLogAppendTime(long millis) {
         putShort(array, start + BatchLayout.ATTRIBUTES, (short) (attributes() | BatchLayout.LOG_APPEND_TIME_BIT));
+        setMaxTimestamp(millis);
+    }
+
+    private void setMaxTimestamp(long millis) {
         putLong(array, start + BatchLayout.MAX_TIMESTAMP, millis);
         putInt(array, start + BatchLayout.CRC, BatchLayout.crcOf(array, start, size));
     }
@@ -319,13 +323,17 @@ public final class RecordBatch {
      */
     public RecordSizes validateRecords(int decompressedBytesMax) {
         validate();
+        return scanRecords(decompressedBytesMax, false);
+    }
+
+    private RecordSizes scanRecords(int decompressedBytesMax, boolean repair) {
         int largest = 0;
         int total = 0;
         RecordCursor cursor = cursor(decompressedBytesMax);
-        boolean createTime = timestampType() == TimestampType.CREATE_TIME;
+        boolean checkBase = !repair && timestampType() == TimestampType.CREATE_TIME;
         long max = NO_TIMESTAMP;
         while (cursor.next()) {
-            if (createTime && cursor.offset() == baseOffset() && cursor.timestampMillis() != baseTimestampMillis()) {
+            if (checkBase && cursor.offset() == baseOffset() && cursor.timestampMillis() != baseTimestampMillis()) {
                 throw corrupt(
                         Reason.BAD_TIMESTAMP,
                         BatchLayout.BASE_TIMESTAMP,
@@ -336,13 +344,30 @@ public final class RecordBatch {
             largest = Math.max(largest, cursor.sizeInBytes());
             total += cursor.sizeInBytes();
         }
-        if (max != maxTimestampMillis()) {
+        if (repair && max != maxTimestampMillis()) {
+            setMaxTimestamp(max);
+            validateHeader();
+        } else if (max != maxTimestampMillis()) {
             throw corrupt(
                     Reason.BAD_TIMESTAMP,
                     BatchLayout.MAX_TIMESTAMP,
                     "maximum timestamp is " + maxTimestampMillis() + ", but the largest record timestamp is " + max);
         }
         return new RecordSizes(largest, total);
+    }
+
+    /**
+     * Like {@link #validateRecords(int)}, but as tolerant of the header's timestamps as Kafka is. The base timestamp
+     * need not be that of the first record, and a wrong maximum timestamp is corrected in the underlying bytes. kafkajs
+     * and Sarama send such batches.
+     */
+    public RecordSizes validateRecordsAndRepairMaxTimestamp(int decompressedBytesMax) {
+        validateChecksum();
+        if (timestampType() == TimestampType.CREATE_TIME && maxTimestampMillis() < baseTimestampMillis()) {
+            setMaxTimestamp(baseTimestampMillis());
+        }
+        validateHeader();
+        return scanRecords(decompressedBytesMax, true);
     }
 
     /** Calls {@link #cursor(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */

@@ -86,6 +86,9 @@ final class MultiPartitionFetch {
     /** Whether partitions that have not responded yet are skipped. */
     private boolean skipUnresponsive;
 
+    /** The number of leading slots that have responded. It keeps the work linear in the number of partitions. */
+    private int responded;
+
     private boolean waitExpired;
     private boolean finished;
 
@@ -149,7 +152,10 @@ final class MultiPartitionFetch {
     }
 
     private void proceed() {
-        boolean settled = skipUnresponsive || slots.stream().allMatch(Slot::hasResponded);
+        while (responded < slots.size() && slots.get(responded).hasResponded()) {
+            responded++;
+        }
+        boolean settled = skipUnresponsive || responded == slots.size();
         if (finished || !settled) {
             return;
         }

@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.OptionalInt;
 
 /**
  * The reads of one client call. It keeps them within the call's response memory, and cancels them when the call ends.
@@ -104,8 +105,12 @@ public final class ReadContext {
         return send(target, new PartitionRequest.Offsets(OptionalLong.empty(), mode), deadlineMillis)
                 .response()
                 .thenApply(PartitionReply.Offsets.class::cast)
-                .thenApply(offsets -> new PartitionReply.Fetched(
-                        offsets.requestId(), LogSlice.EMPTY, offsets.logStartOffset(), offsets.highWatermark()));
+                .thenApply(ReadContext::withoutRecords);
+    }
+
+    static PartitionReply.Fetched withoutRecords(PartitionReply.Offsets offsets) {
+        return new PartitionReply.Fetched(
+                offsets.requestId(), LogSlice.EMPTY, offsets.logStartOffset(), offsets.highWatermark());
     }
 
     private static CompletionStage<PartitionReply.Fetched> fetched(PartitionCall call) {
@@ -125,7 +130,13 @@ public final class ReadContext {
     }
 
     PartitionCall send(PartitionTarget target, PartitionRequest request, long deadlineMillis) {
-        PartitionCall call = gateway.send(target, request, deadlineMillis);
+        return send(target, request, deadlineMillis, OptionalInt.empty());
+    }
+
+    /** Sends a request that only the given broker may serve, if there is one. */
+    PartitionCall send(
+            PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
+        PartitionCall call = gateway.send(target, request, deadlineMillis, requiredLeader);
         inFlight.add(call);
         var unused = call.response().whenComplete((reply, thrown) -> {
             inFlight.remove(call);

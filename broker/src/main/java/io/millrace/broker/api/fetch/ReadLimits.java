@@ -16,10 +16,10 @@ record ReadLimits(int maxBytes, int minBytes, int waitMillis) {
     /** The limits of a read that returns only offsets, because its caller is over the quota. */
     static final ReadLimits NO_RECORDS = new ReadLimits(0, 0, 0);
 
-    private static final int TOTAL_BYTES_MAX = 8 << 20;
+    static final int TOTAL_BYTES_MAX = 8 << 20;
 
     private static final int BYTES_DEFAULT = 1 << 20;
-    private static final int WAIT_MILLIS_MAX = 60_000;
+    static final int WAIT_MILLIS_MAX = 60_000;
 
     /**
      * Returns the limits of a fetch request.

@@ -14,8 +14,7 @@ import java.util.OptionalInt;
 public record LeaderHints(LeaderView leaders, int broker) {
     /** Returns the leader if it is on another broker and accepts requests. */
     public OptionalInt remoteLeader(PartitionTarget partition) {
-        return leaders.leaderOf(partition.key())
-                .filter(leader -> leader.readyRef() != null)
+        return leaders.readyLeaderOf(partition.key())
                 .map(Leader::broker)
                 .filter(leader -> !leader.equals(OptionalInt.of(broker)))
                 .orElse(OptionalInt.empty());

@@ -7,11 +7,19 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
 import java.util.function.Supplier;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
 
 /** The lookup of topics and partitions by name in this broker's metadata. A missing one results in an API error. */
 public final class TopicLookup {
     private final Supplier<ClusterMetadata> metadata;
     private final Readiness readiness;
+
+    /** An index of one version of the topics. */
+    private record TopicsById(ClusterMetadata source, Map<Long, TopicMetadata> topics) {}
+
+    private volatile TopicsById byId = new TopicsById(ClusterMetadata.EMPTY, Map.of());
 
     public TopicLookup(Supplier<ClusterMetadata> metadata, Readiness readiness) {
         this.metadata = metadata;
@@ -35,6 +43,20 @@ public final class TopicLookup {
      */
     public TopicMetadata topic(String name) {
         return metadata().topic(name).orElseThrow(() -> new ApiError.UnknownTopic(shortened(name)).asException());
+    }
+
+    /** Returns the topic with this id, or empty if it does not exist. */
+    @SuppressWarnings("ReferenceEquality") // The metadata is immutable, and comparing it would take too long.
+    public Optional<TopicMetadata> topicWithId(long id) {
+        ClusterMetadata current = metadata();
+        TopicsById index = byId;
+        if (index.source() != current) {
+            index = new TopicsById(
+                    current,
+                    current.topics().values().stream().collect(Collectors.toMap(TopicMetadata::id, topic -> topic)));
+            byId = index;
+        }
+        return Optional.ofNullable(index.topics().get(id));
     }
 
     /** Truncates a name. The error repeats it twice, and it may be as large as a whole request. */

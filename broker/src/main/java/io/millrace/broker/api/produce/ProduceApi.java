@@ -30,6 +30,9 @@ import io.millrace.protocol.v1.ProduceStreamResponse;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.protobuf.ByteStrings;
+import java.util.OptionalInt;
 
 /** The operations that write records. */
 public final class ProduceApi {
@@ -96,7 +99,7 @@ public final class ProduceApi {
     public CompletionStage<ProduceResponse> produce(ProduceRequest request, WriteContext context) {
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         return reservation.releaseOnFailure(
-                () -> produce(request, timeouts.timeoutMillis(context.caller()), context, reservation));
+                () -> produce(request, timeouts.timeoutMillis(context.caller()), context, reservation, false));
     }
 
     /**
@@ -112,7 +115,8 @@ public final class ProduceApi {
                             request.getRequest(),
                             timeouts.timeoutMillisOf(request.getTimeoutMillis()),
                             context,
-                            reservation)
+                            reservation,
+                            false)
                     .handle((response, thrown) -> thrown == null
                             ? streamResponse(id).setResponse(response).build()
                             : rejection(id, thrown, reservation))
@@ -123,23 +127,59 @@ public final class ProduceApi {
         }
     }
 
-    /** Writes a request now, or when the caller's quota allows it. */
+    /**
+     * Writes encoded batches for a client that finds leaders itself. Calls with the same context must be sequential.
+     * Never throws: an error fails the stage. It differs from {@link #produce(ProduceRequest, WriteContext)} as follows:
+     *
+     * <ul>
+     *   <li>It fails with NO_LEADER unless this broker leads the partition.
+     *   <li>A wrong maximum timestamp in a batch header is corrected.
+     *   <li>A batch that follows a temporarily rejected batch gets the same error; see {@link SequenceGaps}.
+     * </ul>
+     *
+     * @param batches the caller must not use these bytes afterwards
+     */
+    public CompletionStage<ProduceResponse> produceAsLeader(
+            String topic, int partition, Bytes batches, RequestContext caller, WriteContext context) {
+        ProduceRequest request = ProduceRequest.newBuilder()
+                .setTopic(topic)
+                .setPartition(partition)
+                .setRecordBatches(ByteStrings.wrap(batches))
+                .build();
+        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        return context.sequenceGaps()
+                .track(new SequenceGaps.Key(topic, partition), batches, () -> produce(request, timeouts.timeoutMillis(caller), context, reservation, true))
+                .whenComplete((response, thrown) -> reservation.release());
+    }
+
+    /** Returns how long the caller's next write would have to wait for its quota, in milliseconds. */
+    public long quotaWaitMillis(RequestContext caller) {
+        Throttle throttle = quota.of(caller.principal());
+        return throttle == null ? 0 : throttle.expectedWaitMillis();
+    }
+
+    /**
+     * Writes a request now, or when the caller's quota allows it.
+     *
+     * @param asLeader whether the request is from {@link #produceAsLeader}
+     */
     private CompletionStage<ProduceResponse> produce(
             ProduceRequest request,
             long timeoutMillis,
             WriteContext context,
-            ResponseMemoryPool.Reservation reservation) {
+            ResponseMemoryPool.Reservation reservation,
+            boolean asLeader) {
         access.require(context.caller(), Operation.WRITE, Resource.topic(request.getTopic()));
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         Throttle throttle = quota.of(context.caller().principal());
         if (throttle == null) {
-            return write(request, deadlineMillis, context, reservation);
+            return write(request, deadlineMillis, context, reservation, asLeader);
         }
         return ThrottledWrite.start(throttle, request, timeoutMillis, context, delayed -> {
             if (delayed) { // the caller may have lost access in the meantime
                 access.require(context.caller(), Operation.WRITE, Resource.topic(request.getTopic()));
             }
-            return write(request, deadlineMillis, context, reservation);
+            return write(request, deadlineMillis, context, reservation, asLeader);
         });
     }
 
@@ -148,13 +188,14 @@ public final class ProduceApi {
             ProduceRequest request,
             long deadlineMillis,
             WriteContext context,
-            ResponseMemoryPool.Reservation reservation) {
-        ProduceValidator.ValidatedProduce accepted = validator.validate(request);
+            ResponseMemoryPool.Reservation reservation,
+            boolean asLeader) {
+        ProduceValidator.ValidatedProduce accepted = validator.validate(request, asLeader);
         reserveIfLarge(reservation, accepted.responseBytesMax());
         PartitionRequest.Produce produce = accepted.produce();
         return produce == null
                 ? CompletableFuture.completedFuture(nothingWritten(accepted))
-                : context.send(accepted.target(), produce, deadlineMillis)
+                : context.send(accepted.target(), produce, deadlineMillis, asLeader ? OptionalInt.of(leaders.broker()) : OptionalInt.empty())
                         .thenApply(reply -> produced(accepted, reply));
     }
 

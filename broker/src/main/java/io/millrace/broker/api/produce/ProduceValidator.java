@@ -38,7 +38,8 @@ import org.jspecify.annotations.Nullable;
  * here, and leaders and followers trust the result.
  */
 public final class ProduceValidator {
-    private static final String TIMESTAMP_FIELD = "records.timestamp_millis";
+    /** The field that an INVALID_REQUEST error names if a timestamp is not acceptable. */
+    public static final String TIMESTAMP_FIELD = "records.timestamp_millis";
 
     /** The approximate heap size of one duplicate's entry in the response. */
     private static final long DUPLICATE_BYTES = 40;
@@ -98,6 +99,11 @@ public final class ProduceValidator {
      * @throws io.millrace.broker.error.ApiException if the request is rejected
      */
     ValidatedProduce validate(ProduceRequest request) {
+        return validate(request, false);
+    }
+
+    /** Like {@link #validate(ProduceRequest)}, and can correct the maximum timestamp of encoded batches. */
+    ValidatedProduce validate(ProduceRequest request, boolean repairTimestamps) {
         if (TopicName.isInternal(request.getTopic())) {
             throw new ApiError.InvalidRequest("topic", "clients cannot write to internal topics").asException();
         }
@@ -108,7 +114,7 @@ public final class ProduceValidator {
         TopicSettings settings = TopicSettings.of(topic.settings());
         return switch (request.getPayloadCase()) {
             case RECORDS -> validateRecords(topic, settings, request);
-            case RECORD_BATCHES -> validateBatches(topic, settings, request);
+            case RECORD_BATCHES -> validateBatches(topic, settings, request, repairTimestamps);
             case PAYLOAD_NOT_SET -> throw new ApiError.EmptyBatch().asException();
         };
     }
@@ -242,7 +248,7 @@ public final class ProduceValidator {
 
     // Encoded batches.
 
-    private ValidatedProduce validateBatches(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
+    private ValidatedProduce validateBatches(TopicMetadata topic, TopicSettings settings, ProduceRequest request, boolean repairTimestamps) {
         if (!request.hasPartition()) {
             throw new ApiError.InvalidRequest("partition", "is required for encoded batches").asException();
         }
@@ -256,7 +262,7 @@ public final class ProduceValidator {
         }
         Bytes batches = ByteStrings.takeOwnership(bytes);
         ValidationResults messages = new ValidationResults();
-        ValidBatches valid = check(batches, settings, messages);
+        ValidBatches valid = check(batches, settings, messages, repairTimestamps);
         return buildResult(
                 settings, target, request, messages, valid.plainBytes(), () -> concatenated(batches, valid.batches()));
     }
@@ -273,7 +279,7 @@ public final class ProduceValidator {
      * in each record. If a batch's length is invalid, the whole request is rejected, because the next batch cannot be
      * located.
      */
-    private ValidBatches check(Bytes batches, TopicSettings settings, ValidationResults messages) {
+    private ValidBatches check(Bytes batches, TopicSettings settings, ValidationResults messages, boolean repairTimestamps) {
         List<RecordBatch> valid = new ArrayList<>();
         long plainBytes = 0;
         long now = wallClockMillis.getAsLong();
@@ -292,7 +298,7 @@ public final class ProduceValidator {
                 }
                 Optional<ApiError> problem;
                 try {
-                    RecordBatch.RecordSizes sizes = batch.validateRecords(decompressedBytesLeft);
+                    RecordBatch.RecordSizes sizes = repairTimestamps ? batch.validateRecordsAndRepairMaxTimestamp(decompressedBytesLeft) : batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
                     problem = checkBatch(batch, sizes.largest(), settings)
                             .or(() -> recordTooFarAhead(batch, now, settings));

@@ -11,6 +11,7 @@ import io.millrace.partition.replica.api.PartitionReply;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.OptionalInt;
 
 /** The writes of one client call. It keeps them within the connection's request and response memory. Thread-safe. */
 public final class WriteContext {
@@ -19,6 +20,7 @@ public final class WriteContext {
     private final RequestMemoryPool pending;
     private final ResponseMemoryPool.Account responseMemory;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
+    private final SequenceGaps sequenceGaps = new SequenceGaps();
 
     /**
      * Creates a context.
@@ -40,6 +42,10 @@ public final class WriteContext {
         return caller;
     }
 
+    SequenceGaps sequenceGaps() {
+        return sequenceGaps;
+    }
+
     boolean isClosed() {
         return responseMemory.isClosed();
     }
@@ -56,9 +62,15 @@ public final class WriteContext {
      */
     CompletionStage<PartitionReply> send(
             PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis) {
+        return send(target, produce, deadlineMillis, OptionalInt.empty());
+    }
+
+    /** Sends a produce request that only the given broker may serve, if there is one. */
+    CompletionStage<PartitionReply> send(
+            PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis, OptionalInt requiredLeader) {
         int bytes = produce.sizeBytes();
         pending.reserve(responseMemory.connection(), bytes);
-        PartitionCall call = gateway.send(target, produce, deadlineMillis);
+        PartitionCall call = gateway.send(target, produce, deadlineMillis, requiredLeader);
         inFlight.add(call);
         return call.response().whenComplete((reply, thrown) -> {
             inFlight.remove(call);

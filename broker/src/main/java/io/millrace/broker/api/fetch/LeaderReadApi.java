@@ -1,0 +1,213 @@
+package io.millrace.broker.api.fetch;
+
+import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.metadata.LeaderHints;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.quota.Throttle;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.security.Operation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The reads of clients that find leaders themselves. Nothing is forwarded. A partition fails with NO_LEADER unless this
+ * broker leads it, in the epoch that the client expects. Results are in request order, with an error per partition.
+ * Thread-safe.
+ */
+public final class LeaderReadApi {
+    /** The expected epoch of a client that accepts any leader epoch. */
+    public static final int ANY_EPOCH = -1;
+
+    /** A partition, and the leader epoch that the client expects. */
+    public record Source(String topic, int partition, int expectedEpoch) {}
+
+    /** One partition of a fetch. */
+    public record Position(Source source, long offset, int maxBytes) {}
+
+    /**
+     * The result of a fetch for one partition. With an error, the offsets are -1.
+     *
+     * @param batches whole batches, the first of which may start before the requested offset
+     */
+    public record PartitionRecords(
+            List<Bytes> batches, long logStartOffset, long highWatermark, @Nullable ApiError error) {
+        static PartitionRecords failed(ApiError error) {
+            return new PartitionRecords(List.of(), -1, -1, error);
+        }
+    }
+
+    /**
+     * The result of a fetch.
+     *
+     * @param sizeBytes the size of all batches
+     * @param throttleMillis how long the fetch has waited for the caller's quota
+     */
+    public record Fetched(List<PartitionRecords> partitions, long sizeBytes, int throttleMillis) {}
+
+    /** What an offset lookup searches for. */
+    public enum Search {
+        EARLIEST,
+        LATEST,
+        /** The high watermark, after a quorum has confirmed that this broker still leads. */
+        CONFIRMED_LATEST,
+        /** The first record with the given timestamp or a later one. */
+        TIMESTAMP,
+        /** The first record with the largest timestamp. */
+        MAX_TIMESTAMP,
+        /** No record. Only the access and the leader are checked. */
+        NOTHING
+    }
+
+    /** One offset lookup. The timestamp is used only by {@link Search#TIMESTAMP}. */
+    public record Lookup(Source source, Search search, long timestampMillis) {}
+
+    /**
+     * The result of a lookup. Each field is -1 if it is unknown or if no record matches.
+     *
+     * @param leaderEpoch the epoch in which the record was written, or the current one for the end of the log
+     */
+    public record Found(long offset, long timestampMillis, int leaderEpoch, @Nullable ApiError error) {
+        static final Found NONE = new Found(-1, -1, -1, null);
+    }
+
+    private final AccessControl access;
+    private final TopicLookup topics;
+    private final LeaderHints leaders;
+    private final RequestTimeouts timeouts;
+    private final LeaderFetch.Backend backend;
+
+    /**
+     * Creates the API.
+     *
+     * @param partitionBytesMax the limit per partition in one response
+     */
+    public LeaderReadApi(
+            AccessControl access,
+            TopicLookup topics,
+            LeaderHints leaders,
+            RequestTimeouts timeouts,
+            ExceptionMapper errors,
+            int partitionBytesMax,
+            Executor executor) {
+        this.access = access;
+        this.topics = topics;
+        this.leaders = leaders;
+        this.timeouts = timeouts;
+        this.backend = new LeaderFetch.Backend(OptionalInt.of(leaders.broker()), partitionBytesMax, errors, executor);
+    }
+
+    /**
+     * Fetches from any number of partitions. Limits that exceed the broker's are lowered. The response is charged to
+     * the context's account until its {@code onSent} is called.
+     */
+    public CompletionStage<OutboundResponse<Fetched>> fetch(
+            List<Position> positions, int maxBytes, int minBytes, int maxWaitMillis, ReadContext context) {
+        Map<String, ApiError> denied =
+                access.deniedTopics(context.caller(), Operation.READ, positions.stream().map(at -> at.source().topic()));
+        List<MultiPartitionFetch.FetchSpec> specs = positions.stream().map(at -> spec(at, denied)).toList();
+        ReadLimits limits = new ReadLimits(
+                Math.max(1, Math.min(maxBytes, ReadLimits.TOTAL_BYTES_MAX)),
+                minBytes,
+                positions.isEmpty() ? 0 : Math.max(0, Math.min(maxWaitMillis, ReadLimits.WAIT_MILLIS_MAX)));
+        long now = context.nowMillis();
+        long timeoutMillis = timeouts.timeoutMillis(context.caller(), limits.waitMillis());
+        long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
+        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        LeaderFetch fetch = new LeaderFetch(backend, specs, context, reservation, waitUntil, now + timeoutMillis);
+        long heapBytes = ThrottledRead.HEAP_BYTES + (long) specs.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
+        return reservation.releaseOnFailure(
+                () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)
+                        .start()
+                        .thenApply(fetched -> new OutboundResponse<>(
+                                reauthorized(positions, fetched, context.caller()), reservation::release)));
+    }
+
+    /** Returns how long the caller's next fetch would have to wait for its quota, in milliseconds. */
+    public long quotaWaitMillis(ReadContext context) {
+        Throttle throttle = context.quota().of(context.caller().principal());
+        return throttle == null ? 0 : throttle.expectedWaitMillis();
+    }
+
+    private MultiPartitionFetch.FetchSpec spec(Position at, Map<String, ApiError> denied) {
+        PartitionTarget target = null;
+        ApiError problem = null;
+        try {
+            target = resolve(at.source(), denied).target();
+        } catch (ApiException e) {
+            problem = backend.errors().toApiError(e);
+        }
+        return new MultiPartitionFetch.FetchSpec(
+                at.source().topic(), at.source().partition(), at.offset(), Math.max(1, at.maxBytes()), target, problem);
+    }
+
+    /** Drops the records of topics to which the caller has lost access while the fetch was waiting. */
+    private Fetched reauthorized(List<Position> positions, Fetched fetched, RequestContext caller) {
+        Map<String, ApiError> denied = access.deniedTopics(
+                caller,
+                Operation.READ,
+                IntStream.range(0, positions.size())
+                        .filter(i -> !fetched.partitions().get(i).batches().isEmpty())
+                        .mapToObj(i -> positions.get(i).source().topic()));
+        List<PartitionRecords> allowed = new ArrayList<>(fetched.partitions());
+        for (int i = 0; i < positions.size(); i++) {
+            ApiError denial = denied.get(positions.get(i).source().topic());
+            if (denial != null) {
+                allowed.set(i, PartitionRecords.failed(denial));
+            }
+        }
+        return new Fetched(allowed, fetched.sizeBytes(), fetched.throttleMillis());
+    }
+
+    /** Looks up offsets in any number of partitions. */
+    public CompletionStage<List<Found>> findOffsets(List<Lookup> lookups, RequestContext caller, ReadContext context) {
+        Map<String, ApiError> denied =
+                access.deniedTopics(caller, Operation.DESCRIBE, lookups.stream().map(lookup -> lookup.source().topic()));
+        long deadline = context.nowMillis() + timeouts.timeoutMillis(caller);
+        ReadWindow window = new ReadWindow(0);
+        List<CompletableFuture<Found>> results = lookups.stream()
+                .map(lookup -> window.submit(() -> {
+                            LedPartition led = resolve(lookup.source(), denied);
+                            return new OffsetSearch(led.epoch(), request -> context.send(led.target(), request, deadline, backend.broker()).response())
+                                    .find(lookup.search(), lookup.timestampMillis());
+                        })
+                        .exceptionally(thrown -> new Found(-1, -1, -1, backend.errors().toApiError(thrown)))
+                        .toCompletableFuture())
+                .toList();
+        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+                .thenApplyAsync(done -> results.stream().map(CompletableFuture::join).toList(), backend.executor());
+    }
+
+    private record LedPartition(PartitionTarget target, int epoch) {}
+
+    private LedPartition resolve(Source source, Map<String, ApiError> denied) {
+        ApiError denial = denied.get(source.topic());
+        if (denial != null) {
+            throw denial.asException();
+        }
+        PartitionTarget target = topics.partition(topics.topic(source.topic()), source.partition());
+        return leaders.leaders()
+                .readyLeaderOf(target.key())
+                .filter(leader -> leader.broker().equals(backend.broker()))
+                .filter(leader -> source.expectedEpoch() < 0 || source.expectedEpoch() == leader.term())
+                .map(leader -> new LedPartition(target, (int) leader.term()))
+                .orElseThrow(() -> new ApiError.NoLeader(
+                                target.topic(), target.partition(), leaders.remoteLeader(target), Optional.empty())
+                        .asException());
+    }
+}

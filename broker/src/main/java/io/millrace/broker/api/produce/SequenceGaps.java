@@ -1,0 +1,121 @@
+package io.millrace.broker.api.produce;
+
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.replica.produce.ProducerBatches;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.CorruptRecordBatchException;
+import io.millrace.protocol.record.RecordBatch;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The idempotent batches of one connection that failed temporarily, and that their producer will send again.
+ *
+ * <p>The batches that are pipelined behind such a batch are out of sequence. A Kafka client takes a sequence error as a
+ * sign of lost state: it starts a new epoch and renumbers its batches, so a batch with an unknown outcome can be written
+ * twice. These batches therefore get the error of their predecessor instead, and the client just sends them again.
+ *
+ * <p>A failure covers a limited number of later batches. If the producer has given up on the failed batch, it needs the
+ * sequence error to continue. Thread-safe.
+ */
+final class SequenceGaps {
+    /** A Kafka producer has at most five batches of a partition in flight, including the one that failed. */
+    static final int SUCCESSORS_MAX = 4;
+
+    private static final int PARTITIONS_MAX = 1_000;
+
+    record Key(String topic, int partition) {}
+
+    private record Gap(ProducerBatch failed, ApiError error, int successors) {
+        boolean precedes(ProducerBatch batch) {
+            int distance = (batch.baseSequence() - failed.baseSequence()) & Integer.MAX_VALUE;
+            return batch.producerId() == failed.producerId()
+                    && batch.epoch() == failed.epoch()
+                    && distance > 0
+                    && distance <= Integer.MAX_VALUE / 2;
+        }
+    }
+
+    /** The first failed batch of each partition, oldest first. */
+    private final Map<Key, Gap> gaps = new LinkedHashMap<>();
+
+    /** Runs a write. Returns its outcome, which is a failed stage if the write throws. */
+    <T> CompletionStage<T> track(Key key, Bytes batches, Supplier<CompletionStage<T>> write) {
+        ProducerBatch batch = producerBatch(batches);
+        CompletionStage<T> outcome;
+        try {
+            outcome = write.get();
+        } catch (RuntimeException e) {
+            outcome = CompletableFuture.failedFuture(e);
+        }
+        if (batch == null) {
+            return outcome;
+        }
+        return outcome.whenComplete((result, thrown) -> {
+                    if (thrown == null) {
+                        onWritten(key, batch);
+                    }
+                })
+                .exceptionallyCompose(thrown -> CompletableFuture.failedFuture(
+                        ApiException.unwrap(thrown) instanceof ApiException failure
+                                ? onFailed(key, batch, failure.error()).asException()
+                                : thrown));
+    }
+
+    private synchronized void onWritten(Key key, ProducerBatch batch) {
+        gaps.computeIfPresent(key, (same, gap) -> gap.precedes(batch) || gap.failed().equals(batch) ? null : gap);
+    }
+
+    /** Returns the error to report. */
+    private synchronized ApiError onFailed(Key key, ProducerBatch batch, ApiError error) {
+        Gap gap = gaps.get(key);
+        if (gap != null && gap.precedes(batch)) {
+            boolean outOfSequence =
+                    error instanceof ApiError.OutOfOrderSequence || error instanceof ApiError.UnknownProducer;
+            if (outOfSequence && gap.successors() < SUCCESSORS_MAX) {
+                gaps.put(key, new Gap(gap.failed(), gap.error(), gap.successors() + 1));
+                return gap.error();
+            } else if (!outOfSequence) {
+                return error;
+            }
+        }
+        gaps.remove(key);
+        if (isTemporary(error) && key.topic().length() <= TopicName.LENGTH_MAX) {
+            gaps.put(key, new Gap(batch, error, 0));
+            if (gaps.size() > PARTITIONS_MAX) {
+                gaps.remove(gaps.keySet().iterator().next());
+            }
+        }
+        return error;
+    }
+
+    private static boolean isTemporary(ApiError error) {
+        return error instanceof ApiError.NoLeader
+                || error instanceof ApiError.OutcomeUnknown
+                || error instanceof ApiError.Overloaded
+                || error instanceof ApiError.QuotaExceeded
+                || error instanceof ApiError.RequestTimedOut
+                || error instanceof ApiError.NotEnoughReplicas
+                || error instanceof ApiError.DiskFull
+                || error instanceof ApiError.ReplicaFailed
+                || error instanceof ApiError.UnknownTopic
+                || error instanceof ApiError.UnknownPartition;
+    }
+
+    /** Returns null unless the bytes start with a plausible idempotent batch. The validator reports any corruption. */
+    private static @Nullable ProducerBatch producerBatch(Bytes batches) {
+        try {
+            RecordBatch first = RecordBatch.at(batches, 0);
+            return first.hasProducer() ? ProducerBatches.describe(first) : null;
+        } catch (CorruptRecordBatchException | IllegalArgumentException e) {
+            return null;
+        }
+    }
+}
