@@ -6,12 +6,14 @@ import io.millrace.broker.api.admin.ClusterApi;
 import io.millrace.broker.api.admin.RecordDeletion;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
+import io.millrace.broker.api.fetch.LeaderReadApi;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.metadata.LeaderHints;
+import io.millrace.broker.api.metadata.MetadataApi;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.produce.ProduceApi;
 import io.millrace.broker.api.produce.ProduceValidator;
@@ -39,8 +41,6 @@ import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import io.millrace.broker.api.fetch.LeaderReadApi;
-import io.millrace.broker.api.metadata.MetadataApi;
 
 /**
  * All operations of a broker, as the listeners see them. Thread-safe.
@@ -189,7 +189,14 @@ public record Apis(
         return new Apis(
                 produce,
                 fetch,
-                new LeaderReadApi(access, backend.topics(), leaders, timeouts, errors, settings.partition().fetchBytesMax(), executor),
+                new LeaderReadApi(
+                        access,
+                        backend.topics(),
+                        leaders,
+                        timeouts,
+                        errors,
+                        settings.partition().fetchBytesMax(),
+                        executor),
                 new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
                 groups,
                 consume,

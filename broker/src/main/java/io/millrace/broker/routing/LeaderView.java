@@ -1,11 +1,11 @@
 package io.millrace.broker.routing;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.concurrent.ConcurrentHashMap;
-import java.time.Duration;
 import java.util.OptionalLong;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** A thread-safe view of the leaders that a {@link LeaderDirectory} knows. */
 public final class LeaderView {

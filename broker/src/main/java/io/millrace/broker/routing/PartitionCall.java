@@ -3,9 +3,9 @@ package io.millrace.broker.routing;
 import akka.actor.typed.ActorRef;
 import io.millrace.broker.error.ApiError;
 import io.millrace.partition.replica.api.PartitionReply;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.OptionalInt;
 
 /**
  * A request in flight. Its response is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched},

@@ -3,11 +3,11 @@ package io.millrace.broker.routing;
 import akka.actor.typed.ActorRef;
 import io.millrace.broker.error.ApiError;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
-import java.util.OptionalInt;
 
 /**
  * The entry point for requests to partitions. It admits requests up to its limits, rejects the rest, and passes each

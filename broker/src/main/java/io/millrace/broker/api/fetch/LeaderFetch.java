@@ -59,7 +59,9 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
 
     @Override
     public CompletionStage<LeaderReadApi.Fetched> read(ReadLimits limits) {
-        long wanted = specs.stream().mapToLong(spec -> Math.min(spec.maxBytes(), backend.partitionBytesMax())).sum();
+        long wanted = specs.stream()
+                .mapToLong(spec -> Math.min(spec.maxBytes(), backend.partitionBytesMax()))
+                .sum();
         int budget = reservation.reserve((int) Math.min(limits.maxBytes(), wanted));
         MultiPartitionFetch fetch = new MultiPartitionFetch(
                 specs,
@@ -122,7 +124,8 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     private CompletionStage<PartitionReply> readNow(PartitionTarget target, long offset, int maxBytes) {
         return maxBytes == 0
                 ? offsetsOnly(target)
-                : call(target, new PartitionRequest.Fetch(offset, maxBytes, 1, 0, ReadMode.LEADER)).response();
+                : call(target, new PartitionRequest.Fetch(offset, maxBytes, 1, 0, ReadMode.LEADER))
+                        .response();
     }
 
     private CompletionStage<PartitionReply> offsetsOnly(PartitionTarget target) {
@@ -146,7 +149,8 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 continue;
             }
             int size = fetched.batches().sizeBytes();
-            boolean fits = total == 0 || size <= Math.min(budget - total, outcome.spec().maxBytes());
+            boolean fits = total == 0
+                    || size <= Math.min(budget - total, outcome.spec().maxBytes());
             List<Bytes> batches = !fits
                     ? List.of()
                     : fetched.batches().chunks().stream()

@@ -31,10 +31,7 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 public final class LeaderReadApi {
-    /** The expected epoch of a client that accepts any leader epoch. */
-    public static final int ANY_EPOCH = -1;
-
-    /** A partition, and the leader epoch that the client expects. */
+    /** A partition, and the leader epoch that the client expects, or -1 for any. */
     public record Source(String topic, int partition, int expectedEpoch) {}
 
     /** One partition of a fetch. */
@@ -47,7 +44,7 @@ public final class LeaderReadApi {
      */
     public record PartitionRecords(
             List<Bytes> batches, long logStartOffset, long highWatermark, @Nullable ApiError error) {
-        static PartitionRecords failed(ApiError error) {
+        public static PartitionRecords failed(ApiError error) {
             return new PartitionRecords(List.of(), -1, -1, error);
         }
     }
@@ -118,9 +115,11 @@ public final class LeaderReadApi {
      */
     public CompletionStage<OutboundResponse<Fetched>> fetch(
             List<Position> positions, int maxBytes, int minBytes, int maxWaitMillis, ReadContext context) {
-        Map<String, ApiError> denied =
-                access.deniedTopics(context.caller(), Operation.READ, positions.stream().map(at -> at.source().topic()));
-        List<MultiPartitionFetch.FetchSpec> specs = positions.stream().map(at -> spec(at, denied)).toList();
+        Map<String, ApiError> denied = access.deniedTopics(
+                context.caller(), Operation.READ, positions.stream().map(at -> at.source()
+                        .topic()));
+        List<MultiPartitionFetch.FetchSpec> specs =
+                positions.stream().map(at -> spec(at, denied)).toList();
         ReadLimits limits = new ReadLimits(
                 Math.max(1, Math.min(maxBytes, ReadLimits.TOTAL_BYTES_MAX)),
                 minBytes,
@@ -177,20 +176,25 @@ public final class LeaderReadApi {
     /** Looks up offsets in any number of partitions. */
     public CompletionStage<List<Found>> findOffsets(List<Lookup> lookups, RequestContext caller, ReadContext context) {
         Map<String, ApiError> denied =
-                access.deniedTopics(caller, Operation.DESCRIBE, lookups.stream().map(lookup -> lookup.source().topic()));
+                access.deniedTopics(caller, Operation.DESCRIBE, lookups.stream().map(lookup -> lookup.source()
+                        .topic()));
         long deadline = context.nowMillis() + timeouts.timeoutMillis(caller);
         ReadWindow window = new ReadWindow(0);
         List<CompletableFuture<Found>> results = lookups.stream()
                 .map(lookup -> window.submit(() -> {
                             LedPartition led = resolve(lookup.source(), denied);
-                            return new OffsetSearch(led.epoch(), request -> context.send(led.target(), request, deadline, backend.broker()).response())
+                            return new OffsetSearch(led.epoch(), request -> context.send(
+                                                    led.target(), request, deadline, backend.broker())
+                                            .response())
                                     .find(lookup.search(), lookup.timestampMillis());
                         })
-                        .exceptionally(thrown -> new Found(-1, -1, -1, backend.errors().toApiError(thrown)))
+                        .exceptionally(
+                                thrown -> new Found(-1, -1, -1, backend.errors().toApiError(thrown)))
                         .toCompletableFuture())
                 .toList();
         return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
-                .thenApplyAsync(done -> results.stream().map(CompletableFuture::join).toList(), backend.executor());
+                .thenApplyAsync(
+                        done -> results.stream().map(CompletableFuture::join).toList(), backend.executor());
     }
 
     private record LedPartition(PartitionTarget target, int epoch) {}

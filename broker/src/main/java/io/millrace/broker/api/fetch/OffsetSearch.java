@@ -58,15 +58,17 @@ record OffsetSearch(int leaderEpoch, Function<PartitionRequest, CompletionStage<
 
     /** Reads the epoch from the record's batch. It stays unknown if that fails, for example after retention. */
     private CompletionStage<Found> withEpoch(long offset, long timestampMillis) {
-        return partition.apply(new PartitionRequest.Fetch(offset, 1, 1, 0, ReadMode.LEADER)).handle((reply, thrown) -> {
-            int epoch = -1;
-            if (reply instanceof PartitionReply.Fetched fetched) {
-                epoch = fetched.batches().isEmpty()
-                        ? leaderEpoch
-                        : fetched.batches().batches().get(0).partitionLeaderEpoch();
-            }
-            return new Found(offset, timestampMillis, epoch, null);
-        });
+        return partition
+                .apply(new PartitionRequest.Fetch(offset, 1, 1, 0, ReadMode.LEADER))
+                .handle((reply, thrown) -> {
+                    int epoch = -1;
+                    if (reply instanceof PartitionReply.Fetched fetched) {
+                        epoch = fetched.batches().isEmpty()
+                                ? leaderEpoch
+                                : fetched.batches().batches().get(0).partitionLeaderEpoch();
+                    }
+                    return new Found(offset, timestampMillis, epoch, null);
+                });
     }
 
     private CompletionStage<PartitionReply.Offsets> range(ReadMode mode) {

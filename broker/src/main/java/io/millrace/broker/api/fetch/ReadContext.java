@@ -11,12 +11,12 @@ import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.OptionalInt;
 
 /**
  * The reads of one client call. It keeps them within the call's response memory, and cancels them when the call ends.

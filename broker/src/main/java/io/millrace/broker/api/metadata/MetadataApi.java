@@ -136,7 +136,8 @@ public final class MetadataApi {
                 || elected.getAsBoolean()) {
             return CompletableFuture.completedFuture(null);
         }
-        return CompletableFuture.runAsync(() -> {}, nextCheck).thenCompose(due -> awaitElection(elected, deadlineNanos));
+        return CompletableFuture.runAsync(() -> {}, nextCheck)
+                .thenCompose(due -> awaitElection(elected, deadlineNanos));
     }
 
     private TopicInfo describe(TopicMetadata topic) {
@@ -144,14 +145,17 @@ public final class MetadataApi {
                 topic.name(),
                 topic.id(),
                 IntStream.range(0, topic.partitionCount())
-                        .mapToObj(number -> new PartitionInfo(number, leader(topic.id(), number), topic.replicas(number)))
+                        .mapToObj(
+                                number -> new PartitionInfo(number, leader(topic.id(), number), topic.replicas(number)))
                         .toList());
     }
 
     private Optional<CurrentLeader> leader(long topicId, int partition) {
-        return leaders.leaders().readyLeaderOf(new PartitionKey(topicId, partition)).map(leader -> {
-            int broker = leader.broker().orElseThrow();
-            return new CurrentLeader(broker, (int) leader.term(), broker == leaders.broker());
-        });
+        return leaders.leaders()
+                .readyLeaderOf(new PartitionKey(topicId, partition))
+                .map(leader -> {
+                    int broker = leader.broker().orElseThrow();
+                    return new CurrentLeader(broker, (int) leader.term(), broker == leaders.broker());
+                });
     }
 }

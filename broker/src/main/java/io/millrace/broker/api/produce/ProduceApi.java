@@ -19,6 +19,8 @@ import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.InitProducerRequest;
@@ -28,11 +30,9 @@ import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import io.millrace.protocol.Bytes;
-import io.millrace.protocol.protobuf.ByteStrings;
-import java.util.OptionalInt;
 
 /** The operations that write records. */
 public final class ProduceApi {
@@ -148,7 +148,10 @@ public final class ProduceApi {
                 .build();
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         return context.sequenceGaps()
-                .track(new SequenceGaps.Key(topic, partition), batches, () -> produce(request, timeouts.timeoutMillis(caller), context, reservation, true))
+                .track(
+                        new SequenceGaps.Key(topic, partition),
+                        batches,
+                        () -> produce(request, timeouts.timeoutMillis(caller), context, reservation, true))
                 .whenComplete((response, thrown) -> reservation.release());
     }
 
@@ -195,7 +198,11 @@ public final class ProduceApi {
         PartitionRequest.Produce produce = accepted.produce();
         return produce == null
                 ? CompletableFuture.completedFuture(nothingWritten(accepted))
-                : context.send(accepted.target(), produce, deadlineMillis, asLeader ? OptionalInt.of(leaders.broker()) : OptionalInt.empty())
+                : context.send(
+                                accepted.target(),
+                                produce,
+                                deadlineMillis,
+                                asLeader ? OptionalInt.of(leaders.broker()) : OptionalInt.empty())
                         .thenApply(reply -> produced(accepted, reply));
     }
 

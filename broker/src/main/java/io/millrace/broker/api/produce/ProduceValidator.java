@@ -248,7 +248,8 @@ public final class ProduceValidator {
 
     // Encoded batches.
 
-    private ValidatedProduce validateBatches(TopicMetadata topic, TopicSettings settings, ProduceRequest request, boolean repairTimestamps) {
+    private ValidatedProduce validateBatches(
+            TopicMetadata topic, TopicSettings settings, ProduceRequest request, boolean repairTimestamps) {
         if (!request.hasPartition()) {
             throw new ApiError.InvalidRequest("partition", "is required for encoded batches").asException();
         }
@@ -279,7 +280,8 @@ public final class ProduceValidator {
      * in each record. If a batch's length is invalid, the whole request is rejected, because the next batch cannot be
      * located.
      */
-    private ValidBatches check(Bytes batches, TopicSettings settings, ValidationResults messages, boolean repairTimestamps) {
+    private ValidBatches check(
+            Bytes batches, TopicSettings settings, ValidationResults messages, boolean repairTimestamps) {
         List<RecordBatch> valid = new ArrayList<>();
         long plainBytes = 0;
         long now = wallClockMillis.getAsLong();
@@ -298,7 +300,9 @@ public final class ProduceValidator {
                 }
                 Optional<ApiError> problem;
                 try {
-                    RecordBatch.RecordSizes sizes = repairTimestamps ? batch.validateRecordsAndRepairMaxTimestamp(decompressedBytesLeft) : batch.validateRecords(decompressedBytesLeft);
+                    RecordBatch.RecordSizes sizes = repairTimestamps
+                            ? batch.validateRecordsAndRepairMaxTimestamp(decompressedBytesLeft)
+                            : batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
                     problem = checkBatch(batch, sizes.largest(), settings)
                             .or(() -> recordTooFarAhead(batch, now, settings));

@@ -70,7 +70,8 @@ final class SequenceGaps {
     }
 
     private synchronized void onWritten(Key key, ProducerBatch batch) {
-        gaps.computeIfPresent(key, (same, gap) -> gap.precedes(batch) || gap.failed().equals(batch) ? null : gap);
+        gaps.computeIfPresent(
+                key, (same, gap) -> gap.precedes(batch) || gap.failed().equals(batch) ? null : gap);
     }
 
     /** Returns the error to report. */

@@ -8,10 +8,10 @@ import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.OptionalInt;
 
 /** The writes of one client call. It keeps them within the connection's request and response memory. Thread-safe. */
 public final class WriteContext {

@@ -1,0 +1,146 @@
+package io.millrace.broker.listener.kafka.records;
+
+import io.millrace.broker.api.fetch.LeaderReadApi;
+import io.millrace.broker.api.fetch.LeaderReadApi.PartitionRecords;
+import io.millrace.broker.api.fetch.LeaderReadApi.Position;
+import io.millrace.broker.api.fetch.LeaderReadApi.Source;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.RecordChunks;
+import io.millrace.shaded.kafka.common.message.FetchRequestData;
+import io.millrace.shaded.kafka.common.message.FetchRequestData.FetchPartition;
+import io.millrace.shaded.kafka.common.message.FetchRequestData.FetchTopic;
+import io.millrace.shaded.kafka.common.message.FetchResponseData;
+import io.millrace.shaded.kafka.common.message.FetchResponseData.FetchableTopicResponse;
+import io.millrace.shaded.kafka.common.message.FetchResponseData.PartitionData;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.record.MemoryRecords;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227). There are
+ * no transactions, so both isolation levels read up to the high watermark.
+ */
+final class FetchHandler {
+    private static final int CLIENT_PAUSES_VERSION = 8;
+    private static final int TOPIC_IDS_VERSION = 13;
+    private static final int LEADER_HINT_VERSION = 16;
+
+    private final LeaderReadApi api;
+    private final PartitionRouting routing;
+
+    FetchHandler(LeaderReadApi api, PartitionRouting routing) {
+        this.api = api;
+        this.routing = routing;
+    }
+
+    /** A partition that is read, and its entry in the response. */
+    private record Slot(Position position, PartitionData result) {}
+
+    CompletionStage<FetchResponseData> fetch(FetchRequestData data, KafkaRequest request) {
+        FetchResponseData response = new FetchResponseData();
+        if (data.sessionId() != 0) {
+            return CompletableFuture.completedFuture(response.setErrorCode(Errors.FETCH_SESSION_ID_NOT_FOUND.code()));
+        }
+        boolean byId = request.version() >= TOPIC_IDS_VERSION;
+        boolean fromReplica = data.replicaId() >= 0 || data.replicaState().replicaId() >= 0;
+        int waitMillis = data.maxWaitMs();
+        List<Slot> slots = new ArrayList<>();
+        for (FetchTopic topic : data.topics()) {
+            String name = byId ? routing.topicName(topic.topicId()) : topic.topic();
+            FetchableTopicResponse results =
+                    new FetchableTopicResponse().setTopic(topic.topic()).setTopicId(topic.topicId());
+            response.responses().add(results);
+            for (FetchPartition partition : topic.partitions()) {
+                PartitionData result = new PartitionData()
+                        .setPartitionIndex(partition.partition())
+                        .setHighWatermark(-1)
+                        .setRecords(MemoryRecords.EMPTY);
+                results.partitions().add(result);
+                if (fromReplica || (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC))) {
+                    result.setErrorCode(
+                            (fromReplica ? Errors.CLUSTER_AUTHORIZATION_FAILED : Errors.UNKNOWN_TOPIC_ID).code());
+                    waitMillis = 0;
+                } else {
+                    Source source = new Source(name, partition.partition(), partition.currentLeaderEpoch());
+                    slots.add(new Slot(
+                            new Position(source, partition.fetchOffset(), partition.partitionMaxBytes()), result));
+                }
+            }
+        }
+        return read(slots, data, waitMillis, request)
+                .thenCompose(fetched -> awaitLeader(slots, fetched).thenApply(waited -> {
+                    Set<Integer> leaders = new HashSet<>();
+                    for (int i = 0; i < slots.size(); i++) {
+                        fill(slots.get(i), fetched.partitions().get(i), request.version(), leaders);
+                    }
+                    routing.nodes(leaders).forEach(node -> response.nodeEndpoints()
+                            .add(new FetchResponseData.NodeEndpoint()
+                                    .setNodeId(node.id())
+                                    .setHost(node.host())
+                                    .setPort(node.port())
+                                    .setRack(node.rack())));
+                    return response.setThrottleTimeMs(ThrottleTime.of(
+                            request.version() >= CLIENT_PAUSES_VERSION,
+                            fetched.throttleMillis(),
+                            api.quotaWaitMillis(request.reads())));
+                }));
+    }
+
+    /** Reports a failure of the whole fetch for each partition, because clients expect only session errors on top. */
+    private CompletionStage<LeaderReadApi.Fetched> read(
+            List<Slot> slots, FetchRequestData data, int waitMillis, KafkaRequest request) {
+        return CompletableFuture.completedFuture(
+                        slots.stream().map(Slot::position).toList())
+                .thenCompose(positions ->
+                        api.fetch(positions, data.maxBytes(), data.minBytes(), waitMillis, request.reads()))
+                .thenApply(fetched -> {
+                    request.onResponseWritten(fetched.onSent());
+                    return fetched.message();
+                })
+                .exceptionally(thrown -> new LeaderReadApi.Fetched(
+                        Collections.nCopies(slots.size(), PartitionRecords.failed(request.error(thrown))), 0, 0));
+    }
+
+    /** Waits briefly for the next leader of a partition that has none, unless there are records to return. */
+    private CompletionStage<Void> awaitLeader(List<Slot> slots, LeaderReadApi.Fetched fetched) {
+        for (int i = 0; i < slots.size() && fetched.sizeBytes() == 0; i++) {
+            if (fetched.partitions().get(i).error() instanceof ApiError.NoLeader lost) {
+                return routing.awaitLeader(lost.topic(), lost.partition());
+            }
+        }
+        return CompletableFuture.completedFuture(null);
+    }
+
+    private void fill(Slot slot, PartitionRecords records, int version, Set<Integer> leaders) {
+        PartitionData result = slot.result();
+        ApiError error = records.error();
+        if (error == null) {
+            result.setHighWatermark(records.highWatermark())
+                    .setLastStableOffset(records.highWatermark())
+                    .setLogStartOffset(records.logStartOffset())
+                    .setRecords(new RecordChunks(records.batches().stream()
+                            .map(chunk -> ByteBuffer.wrap(chunk.unsafeArray(), chunk.unsafeOffset(), chunk.size()))
+                            .toList()));
+            return;
+        }
+        Source source = slot.position().source();
+        Errors code = routing.readError(error, source);
+        result.setErrorCode(code.code());
+        if (version >= LEADER_HINT_VERSION
+                && (code == Errors.NOT_LEADER_OR_FOLLOWER || code == Errors.FENCED_LEADER_EPOCH)
+                && error instanceof ApiError.NoLeader) {
+            routing.metadata().leader(source.topic(), source.partition()).ifPresent(leader -> {
+                result.currentLeader().setLeaderId(leader.broker()).setLeaderEpoch(leader.epoch());
+                leaders.add(leader.broker());
+            });
+        }
+    }
+}

@@ -1,0 +1,309 @@
+package io.millrace.broker.listener.kafka.records;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.metadata.MetadataApi;
+import io.millrace.broker.api.metadata.MetadataApi.CurrentLeader;
+import io.millrace.broker.api.metadata.MetadataApi.TopicInfo;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.shaded.kafka.common.Uuid;
+import io.millrace.shaded.kafka.common.acl.AclOperation;
+import io.millrace.shaded.kafka.common.message.DescribeClusterRequestData;
+import io.millrace.shaded.kafka.common.message.DescribeClusterResponseData;
+import io.millrace.shaded.kafka.common.message.DescribeClusterResponseData.DescribeClusterBroker;
+import io.millrace.shaded.kafka.common.message.MetadataRequestData;
+import io.millrace.shaded.kafka.common.message.MetadataRequestData.MetadataRequestTopic;
+import io.millrace.shaded.kafka.common.message.MetadataResponseData;
+import io.millrace.shaded.kafka.common.message.MetadataResponseData.MetadataResponseBroker;
+import io.millrace.shaded.kafka.common.message.MetadataResponseData.MetadataResponsePartition;
+import io.millrace.shaded.kafka.common.message.MetadataResponseData.MetadataResponseTopic;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The handler of Metadata and DescribeCluster. */
+final class MetadataHandler {
+    private static final int TOPIC_IDS_VERSION = 12;
+    private static final int ENDPOINT_TYPE_BROKERS = 1;
+    private static final int ENDPOINT_TYPE_CONTROLLERS = 2;
+
+    private static final List<Operation> TOPIC_OPERATIONS = List.of(
+            Operation.READ,
+            Operation.WRITE,
+            Operation.CREATE,
+            Operation.DELETE,
+            Operation.ALTER,
+            Operation.DESCRIBE,
+            Operation.DESCRIBE_CONFIGS,
+            Operation.ALTER_CONFIGS);
+    private static final List<Operation> CLUSTER_OPERATIONS = List.of(
+            Operation.CREATE,
+            Operation.ALTER,
+            Operation.DESCRIBE,
+            Operation.DESCRIBE_CONFIGS,
+            Operation.ALTER_CONFIGS,
+            Operation.IDEMPOTENT_WRITE);
+
+    private final Apis apis;
+    private final MetadataApi metadata;
+    private final PartitionRouting routing;
+
+    MetadataHandler(Apis apis, PartitionRouting routing) {
+        this.apis = apis;
+        this.metadata = apis.metadata();
+        this.routing = routing;
+    }
+
+    /** A topic for the response, which is either found or has an error. */
+    private record Described(MetadataResponseTopic entry, @Nullable TopicInfo topic) {
+        boolean isUnknown() {
+            return entry.errorCode() == Errors.UNKNOWN_TOPIC_OR_PARTITION.code();
+        }
+    }
+
+    CompletionStage<MetadataResponseData> metadata(MetadataRequestData data, KafkaRequest request) {
+        requireReady(request);
+        List<CompletableFuture<Described>> topics = describe(data, request).stream()
+                .map(topic -> data.allowAutoTopicCreation() && topic.isUnknown()
+                        ? create(topic.entry().name(), request).toCompletableFuture()
+                        : CompletableFuture.completedFuture(topic))
+                .toList();
+        return CompletableFuture.allOf(topics.toArray(CompletableFuture<?>[]::new))
+                .thenCompose(created -> awaitLeaders(
+                        topics.stream().map(CompletableFuture::join).toList(), request))
+                .thenApply(described -> response(data, request, described));
+    }
+
+    /** Creates a topic if automatic creation is on. LEADER_NOT_AVAILABLE makes the client ask again. */
+    private CompletionStage<Described> create(String name, KafkaRequest request) {
+        return CompletableFuture.completedFuture(name)
+                .thenCompose(topic -> apis.admin().autoCreate(topic, request.context()))
+                .thenApply(exists -> {
+                    Described described = byName(name, request);
+                    return exists && described.isUnknown() ? failed(name, Errors.LEADER_NOT_AVAILABLE) : described;
+                })
+                .exceptionally(thrown -> {
+                    Errors code = KafkaErrors.of(request.error(thrown));
+                    return failed(name, code == Errors.REQUEST_TIMED_OUT ? Errors.LEADER_NOT_AVAILABLE : code);
+                });
+    }
+
+    private CompletionStage<List<Described>> awaitLeaders(List<Described> topics, KafkaRequest request) {
+        List<BooleanSupplier> elections = new ArrayList<>();
+        topics.stream().map(Described::topic).filter(Objects::nonNull).forEach(topic -> topic.partitions().stream()
+                .filter(partition -> partition.leader().isEmpty())
+                .forEach(partition -> elections.add(() ->
+                        metadata.leader(topic.name(), partition.partition()).isPresent())));
+        if (elections.isEmpty()) {
+            return CompletableFuture.completedFuture(topics);
+        }
+        return metadata.awaitElection(() -> elections.stream().allMatch(BooleanSupplier::getAsBoolean))
+                .thenApply(waited ->
+                        topics.stream().map(topic -> refreshed(topic, request)).toList());
+    }
+
+    /** Most versions have no error for a broker that is not ready. After a disconnect, a client tries another one. */
+    private void requireReady(KafkaRequest request) {
+        try {
+            var unused = metadata.cluster();
+        } catch (ApiException notReady) {
+            request.closeConnection("it requested metadata, which this broker has not loaded yet");
+            throw notReady;
+        }
+    }
+
+    private Described refreshed(Described described, KafkaRequest request) {
+        TopicInfo topic = described.topic();
+        return topic == null ? described : byName(topic.name(), request);
+    }
+
+    private List<Described> describe(MetadataRequestData data, KafkaRequest request) {
+        if (data.topics() == null || (request.version() == 0 && data.topics().isEmpty())) {
+            return metadata.visibleTopics(request.context()).stream()
+                    .map(this::found)
+                    .toList();
+        }
+        Set<String> names = new LinkedHashSet<>();
+        Set<Uuid> ids = new LinkedHashSet<>();
+        for (MetadataRequestTopic topic : data.topics()) {
+            if (request.version() >= TOPIC_IDS_VERSION && !topic.topicId().equals(Uuid.ZERO_UUID)) {
+                ids.add(topic.topicId());
+            } else if (topic.name() != null) {
+                names.add(topic.name());
+            } else {
+                throw new ApiError.InvalidRequest("topics", "has an entry without a name or a topic id").asException();
+            }
+        }
+        List<Described> topics = new ArrayList<>();
+        for (Uuid id : ids) {
+            Described topic = byId(id, request);
+            names.remove(topic.entry().name());
+            topics.add(topic);
+        }
+        names.forEach(name -> topics.add(byName(name, request)));
+        return topics;
+    }
+
+    private Described byId(Uuid id, KafkaRequest request) {
+        String name = routing.topicName(id);
+        Errors error = Errors.UNKNOWN_TOPIC_ID;
+        if (!name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
+            Described described = byName(name, request);
+            if (described.topic() != null) {
+                return described;
+            } else if (described.entry().errorCode() == Errors.TOPIC_AUTHORIZATION_FAILED.code()) {
+                error = Errors.TOPIC_AUTHORIZATION_FAILED;
+            }
+        }
+        return new Described(
+                new MetadataResponseTopic().setName(null).setTopicId(id).setErrorCode(error.code()), null);
+    }
+
+    private Described byName(String name, KafkaRequest request) {
+        Errors error;
+        try {
+            Optional<TopicInfo> topic = metadata.topic(name, request.context());
+            if (topic.isPresent()) {
+                return found(topic.get());
+            }
+            error = TopicName.validationError(name).isPresent()
+                    ? Errors.INVALID_TOPIC_EXCEPTION
+                    : Errors.UNKNOWN_TOPIC_OR_PARTITION;
+        } catch (ApiException e) {
+            if (!(request.error(e) instanceof ApiError.NotAuthorized)) {
+                throw e;
+            }
+            error = Errors.TOPIC_AUTHORIZATION_FAILED;
+        }
+        return failed(name, error);
+    }
+
+    private static Described failed(String name, Errors error) {
+        return new Described(new MetadataResponseTopic().setName(name).setErrorCode(error.code()), null);
+    }
+
+    private Described found(TopicInfo topic) {
+        return new Described(
+                new MetadataResponseTopic()
+                        .setName(topic.name())
+                        .setTopicId(routing.ids().toUuid(topic.id()))
+                        .setIsInternal(TopicName.isInternal(topic.name())),
+                topic);
+    }
+
+    private MetadataResponseData response(MetadataRequestData data, KafkaRequest request, List<Described> topics) {
+        MetadataApi.Cluster cluster = metadata.cluster();
+        Set<Integer> alive = cluster.brokers().stream()
+                .filter(MetadataApi.Node::alive)
+                .map(MetadataApi.Node::id)
+                .collect(Collectors.toCollection(HashSet::new));
+        // A leader can be serving before the failure detector reports its broker as alive.
+        topics.stream()
+                .map(Described::topic)
+                .filter(Objects::nonNull)
+                .flatMap(topic -> topic.partitions().stream())
+                .forEach(partition -> partition.leader().ifPresent(leader -> alive.add(leader.broker())));
+        MetadataResponseData response =
+                new MetadataResponseData().setClusterId(cluster.id()).setControllerId(cluster.controllerId());
+        cluster.brokers().stream().filter(node -> alive.contains(node.id())).forEach(node -> response.brokers()
+                .add(new MetadataResponseBroker()
+                        .setNodeId(node.id())
+                        .setHost(node.host())
+                        .setPort(node.port())
+                        .setRack(node.rack())));
+        for (Described described : topics) {
+            TopicInfo topic = described.topic();
+            if (topic != null) {
+                topic.partitions()
+                        .forEach(partition -> described.entry().partitions().add(partition(partition, alive)));
+                if (data.includeTopicAuthorizedOperations()) {
+                    described
+                            .entry()
+                            .setTopicAuthorizedOperations(
+                                    allowed(TOPIC_OPERATIONS, Resource.topic(topic.name()), request));
+                }
+            }
+            response.topics().add(described.entry());
+        }
+        return data.includeClusterAuthorizedOperations()
+                ? response.setClusterAuthorizedOperations(clusterOperations(request))
+                : response;
+    }
+
+    /**
+     * A partition without a leader has no epoch. A candidate's term may never get a leader, and a client that has seen
+     * it would ignore a leader with a lower one.
+     */
+    private static MetadataResponsePartition partition(MetadataApi.PartitionInfo partition, Set<Integer> alive) {
+        Optional<CurrentLeader> leader = partition.leader();
+        return new MetadataResponsePartition()
+                .setErrorCode((leader.isPresent() ? Errors.NONE : Errors.LEADER_NOT_AVAILABLE).code())
+                .setPartitionIndex(partition.partition())
+                .setLeaderId(leader.map(CurrentLeader::broker).orElse(-1))
+                .setLeaderEpoch(leader.map(CurrentLeader::epoch).orElse(-1))
+                .setReplicaNodes(partition.replicas())
+                .setIsrNodes(
+                        partition.replicas().stream().filter(alive::contains).toList())
+                .setOfflineReplicas(partition.replicas().stream()
+                        .filter(id -> !alive.contains(id))
+                        .toList());
+    }
+
+    CompletionStage<DescribeClusterResponseData> describeCluster(
+            DescribeClusterRequestData data, KafkaRequest request) {
+        DescribeClusterResponseData response = new DescribeClusterResponseData();
+        if (data.endpointType() != ENDPOINT_TYPE_BROKERS) {
+            Errors error = data.endpointType() == ENDPOINT_TYPE_CONTROLLERS
+                    ? Errors.MISMATCHED_ENDPOINT_TYPE
+                    : Errors.UNSUPPORTED_ENDPOINT_TYPE;
+            return CompletableFuture.completedFuture(response.setErrorCode(error.code())
+                    .setErrorMessage("Millrace has only broker endpoints. Connect with bootstrap.servers."));
+        }
+        requireReady(request);
+        MetadataApi.Cluster cluster = metadata.cluster();
+        response.setClusterId(cluster.id()).setControllerId(cluster.controllerId());
+        cluster.brokers().stream()
+                .filter(node -> node.alive() || data.includeFencedBrokers())
+                .forEach(node -> response.brokers()
+                        .add(new DescribeClusterBroker()
+                                .setBrokerId(node.id())
+                                .setHost(node.host())
+                                .setPort(node.port())
+                                .setRack(node.rack())
+                                .setIsFenced(!node.alive())));
+        if (data.includeClusterAuthorizedOperations()) {
+            response.setClusterAuthorizedOperations(clusterOperations(request));
+        }
+        return CompletableFuture.completedFuture(response);
+    }
+
+    private int clusterOperations(KafkaRequest request) {
+        return apis.access().allows(request.context(), Operation.DESCRIBE, Resource.CLUSTER)
+                ? allowed(CLUSTER_OPERATIONS, Resource.CLUSTER, request)
+                : 0;
+    }
+
+    /** Returns a bit for each allowed operation (KIP-430). */
+    private int allowed(List<Operation> operations, Resource resource, KafkaRequest request) {
+        return operations.stream()
+                .filter(operation -> apis.access().allows(request.context(), operation, resource))
+                .mapToInt(
+                        operation -> 1 << AclOperation.valueOf(operation.name()).code())
+                .sum();
+    }
+}

@@ -1,0 +1,132 @@
+package io.millrace.broker.listener.kafka.records;
+
+import io.millrace.broker.api.fetch.LeaderReadApi;
+import io.millrace.broker.api.fetch.LeaderReadApi.Found;
+import io.millrace.broker.api.fetch.LeaderReadApi.Lookup;
+import io.millrace.broker.api.fetch.LeaderReadApi.Search;
+import io.millrace.broker.api.fetch.LeaderReadApi.Source;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData;
+import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData.ListOffsetsPartition;
+import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData.ListOffsetsTopic;
+import io.millrace.shaded.kafka.common.message.ListOffsetsResponseData;
+import io.millrace.shaded.kafka.common.message.ListOffsetsResponseData.ListOffsetsPartitionResponse;
+import io.millrace.shaded.kafka.common.message.ListOffsetsResponseData.ListOffsetsTopicResponse;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochRequestData;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochRequestData.OffsetForLeaderPartition;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochRequestData.OffsetForLeaderTopic;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData.EpochEndOffset;
+import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData.OffsetForLeaderTopicResult;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.ObjIntConsumer;
+
+/** The handler of ListOffsets and OffsetForLeaderEpoch. */
+final class OffsetLookupHandler {
+    private static final int LEADER_EPOCH_VERSION = 4;
+
+    /** A negative timestamp that selects an offset, and the first version that defines it. */
+    private record Special(Search search, int sinceVersion) {}
+
+    private static final Map<Long, Special> SPECIAL_TIMESTAMPS = Map.of(
+            -1L, new Special(Search.LATEST, 1),
+            -2L, new Special(Search.EARLIEST, 1),
+            -3L, new Special(Search.MAX_TIMESTAMP, 7),
+            -4L, new Special(Search.EARLIEST, 8), // the earliest local offset; there is no tiered storage
+            -5L, new Special(Search.NOTHING, 9), // the latest tiered offset
+            -6L, new Special(Search.NOTHING, 11)); // the earliest offset that waits for its upload
+
+    private final LeaderReadApi api;
+    private final PartitionRouting routing;
+
+    OffsetLookupHandler(LeaderReadApi api, PartitionRouting routing) {
+        this.api = api;
+        this.routing = routing;
+    }
+
+    /** A lookup, and the action that puts its result and error code into the response. */
+    private record Slot(Lookup lookup, ObjIntConsumer<Found> fill) {}
+
+    CompletionStage<ListOffsetsResponseData> listOffsets(ListOffsetsRequestData data, KafkaRequest request) {
+        ListOffsetsResponseData response = new ListOffsetsResponseData();
+        Set<TopicPartitionKey> seen = new HashSet<>();
+        List<Slot> slots = new ArrayList<>();
+        for (ListOffsetsTopic topic : data.topics()) {
+            ListOffsetsTopicResponse results = new ListOffsetsTopicResponse().setName(topic.name());
+            response.topics().add(results);
+            for (ListOffsetsPartition partition : topic.partitions()) {
+                ListOffsetsPartitionResponse result =
+                        new ListOffsetsPartitionResponse().setPartitionIndex(partition.partitionIndex());
+                results.partitions().add(result);
+                Special search = partition.timestamp() >= 0
+                        ? new Special(Search.TIMESTAMP, 1)
+                        : SPECIAL_TIMESTAMPS.get(partition.timestamp());
+                if (search == null || request.version() < search.sinceVersion()) {
+                    result.setErrorCode(Errors.UNSUPPORTED_VERSION.code());
+                } else if (!seen.add(new TopicPartitionKey(topic.name(), partition.partitionIndex()))) {
+                    result.setErrorCode(Errors.INVALID_REQUEST.code());
+                } else {
+                    Source source =
+                            new Source(topic.name(), partition.partitionIndex(), partition.currentLeaderEpoch());
+                    slots.add(new Slot(
+                            new Lookup(source, search.search(), partition.timestamp()),
+                            (found, code) -> result.setErrorCode((short) code)
+                                    .setOffset(found.offset())
+                                    .setTimestamp(found.timestampMillis())
+                                    .setLeaderEpoch(
+                                            request.version() >= LEADER_EPOCH_VERSION ? found.leaderEpoch() : -1)));
+                }
+            }
+        }
+        return find(slots, request.context(data.timeoutMs()), request).thenApply(done -> response);
+    }
+
+    private record TopicPartitionKey(String topic, int partition) {}
+
+    /**
+     * A consumer asks for the end of an epoch to learn whether the log was truncated below its position (KIP-320).
+     * Consumers see only committed records, which Raft never truncates. The high watermark is therefore returned as the
+     * end of every epoch. It is confirmed by a quorum, because a deposed leader's could be below the position.
+     */
+    CompletionStage<OffsetForLeaderEpochResponseData> offsetForLeaderEpoch(
+            OffsetForLeaderEpochRequestData data, KafkaRequest request) {
+        OffsetForLeaderEpochResponseData response = new OffsetForLeaderEpochResponseData();
+        List<Slot> slots = new ArrayList<>();
+        for (OffsetForLeaderTopic topic : data.topics()) {
+            OffsetForLeaderTopicResult results = new OffsetForLeaderTopicResult().setTopic(topic.topic());
+            response.topics().add(results);
+            for (OffsetForLeaderPartition partition : topic.partitions()) {
+                EpochEndOffset result = new EpochEndOffset().setPartition(partition.partition());
+                results.partitions().add(result);
+                Source source = new Source(topic.topic(), partition.partition(), partition.currentLeaderEpoch());
+                Search search = partition.leaderEpoch() < 0 ? Search.NOTHING : Search.CONFIRMED_LATEST;
+                slots.add(new Slot(new Lookup(source, search, -1), (found, code) -> result.setErrorCode((short) code)
+                        .setEndOffset(found.offset())
+                        .setLeaderEpoch(Math.max(-1, Math.min(found.leaderEpoch(), partition.leaderEpoch())))));
+            }
+        }
+        return find(slots, request.context(), request).thenApply(done -> response);
+    }
+
+    private CompletionStage<Void> find(List<Slot> slots, RequestContext caller, KafkaRequest request) {
+        return api.findOffsets(slots.stream().map(Slot::lookup).toList(), caller, request.reads())
+                .thenAccept(results -> {
+                    for (int i = 0; i < slots.size(); i++) {
+                        Slot slot = slots.get(i);
+                        ApiError error = results.get(i).error();
+                        Errors code = error == null
+                                ? Errors.NONE
+                                : routing.readError(error, slot.lookup().source());
+                        slot.fill().accept(results.get(i), code.code());
+                    }
+                });
+    }
+}

@@ -1,0 +1,228 @@
+package io.millrace.broker.listener.kafka.records;
+
+import io.millrace.broker.api.metadata.MetadataApi;
+import io.millrace.broker.api.produce.ProduceApi;
+import io.millrace.broker.api.produce.ProduceValidator;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.CorruptRecordBatchException;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.v1.InitProducerRequest;
+import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
+import io.millrace.shaded.kafka.common.message.InitProducerIdResponseData;
+import io.millrace.shaded.kafka.common.message.ProduceRequestData;
+import io.millrace.shaded.kafka.common.message.ProduceRequestData.PartitionProduceData;
+import io.millrace.shaded.kafka.common.message.ProduceRequestData.TopicProduceData;
+import io.millrace.shaded.kafka.common.message.ProduceResponseData;
+import io.millrace.shaded.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
+import io.millrace.shaded.kafka.common.message.ProduceResponseData.TopicProduceResponse;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.record.BaseRecords;
+import io.millrace.shaded.kafka.common.record.MemoryRecords;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The handler of Produce and InitProducerId. The partitions of a request are written in parallel. Every value of
+ * {@code acks} waits for the commit on a quorum.
+ */
+final class ProduceHandler {
+    private static final int STORAGE_ERROR_VERSION = 4;
+    private static final int CLIENT_PAUSES_VERSION = 6;
+    private static final int LEADER_HINT_VERSION = 10;
+    private static final int TOPIC_IDS_VERSION = 13;
+    private static final long NO_OFFSET = -1;
+
+    private final ProduceApi api;
+    private final PartitionRouting routing;
+
+    ProduceHandler(ProduceApi api, PartitionRouting routing) {
+        this.api = api;
+        this.routing = routing;
+    }
+
+    CompletionStage<ProduceResponseData> produce(ProduceRequestData data, KafkaRequest request) {
+        RequestContext caller = request.context(data.timeoutMs());
+        ProduceResponseData response = new ProduceResponseData();
+        AtomicInteger waitedMillis = new AtomicInteger();
+        List<CompletableFuture<Void>> writes = new ArrayList<>();
+        for (TopicProduceData topic : data.topicData()) {
+            boolean byId = request.version() >= TOPIC_IDS_VERSION;
+            String name = byId ? routing.topicName(topic.topicId()) : topic.name();
+            TopicProduceResponse results =
+                    new TopicProduceResponse().setName(topic.name()).setTopicId(topic.topicId());
+            response.responses().add(results);
+            for (PartitionProduceData partition : topic.partitionData()) {
+                PartitionProduceResponse result = new PartitionProduceResponse()
+                        .setIndex(partition.index())
+                        .setBaseOffset(NO_OFFSET);
+                results.partitionResponses().add(result);
+                if (data.acks() < -1 || data.acks() > 1) {
+                    result.setErrorCode(Errors.INVALID_REQUIRED_ACKS.code());
+                } else if (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
+                    result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
+                } else {
+                    writes.add(api.produceAsLeader(
+                                    name, partition.index(), batches(partition.records()), caller, request.writes())
+                            .thenAccept(written -> {
+                                result.setBaseOffset(baseOffset(written));
+                                waitedMillis.accumulateAndGet(written.getThrottleMillis(), Math::max);
+                            })
+                            .exceptionallyCompose(
+                                    thrown -> fail(result, name, request.error(thrown), request.version()))
+                            .toCompletableFuture());
+                }
+                partition.setRecords(null); // The request stays in memory until its response has been written.
+            }
+        }
+        boolean acknowledged = data.acks() != 0;
+        return CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> {
+                    if (!acknowledged) {
+                        omitResponse(response, request);
+                    }
+                    addLeaderEndpoints(response);
+                    return response.setThrottleTimeMs(ThrottleTime.of(
+                            request.version() >= CLIENT_PAUSES_VERSION,
+                            waitedMillis.get(),
+                            api.quotaWaitMillis(caller)));
+                });
+    }
+
+    /**
+     * Returns the batches of one partition. The log's cache retains the array, but accounts only for the batches, so
+     * they are copied unless they are most of the request.
+     */
+    private static Bytes batches(@Nullable BaseRecords records) {
+        ByteBuffer buffer = (records == null ? MemoryRecords.EMPTY : (MemoryRecords) records).buffer();
+        if (buffer.hasArray() && buffer.remaining() >= buffer.array().length / 2) {
+            return Bytes.wrap(buffer.array(), buffer.arrayOffset() + buffer.position(), buffer.remaining());
+        }
+        byte[] copy = new byte[buffer.remaining()];
+        buffer.get(copy);
+        return Bytes.wrap(copy);
+    }
+
+    /**
+     * Returns the offset of the first record. A client assumes that the others follow it, so the offset is unknown if
+     * content deduplication has broken that rule.
+     */
+    private static long baseOffset(ProduceResponse written) {
+        if (written.getDuplicatesCount() == 0) {
+            return written.getBaseOffset();
+        }
+        long first = written.getDuplicates(0).getOffset();
+        boolean consecutive = written.getRecordCount() == 0
+                && written.getDuplicatesList().stream().allMatch(same -> same.getOffset() == first + same.getRecord());
+        return consecutive ? first : NO_OFFSET;
+    }
+
+    private CompletionStage<Void> fail(PartitionProduceResponse result, String topic, ApiError error, int version) {
+        ApiError cause = error instanceof ApiError.MessagesRejected rejected ? rejected.first() : error;
+        Errors code = errorCode(cause, version);
+        if (error instanceof ApiError.OutcomeUnknown
+                && routing.metadata()
+                        .leader(topic, result.index())
+                        .filter(MetadataApi.CurrentLeader::local)
+                        .isEmpty()) {
+            code = Errors.NOT_LEADER_OR_FOLLOWER; // as in Kafka, so that the client's retry goes to the new leader
+        }
+        result.setErrorCode(code.code()).setErrorMessage(KafkaErrors.message(cause));
+        if (code == Errors.UNKNOWN_PRODUCER_ID) {
+            // Any lower bound will do. With -1, the Java client resends the batch for ever instead of starting an
+            // epoch.
+            result.setLogStartOffset(0);
+        }
+        if (code != Errors.NOT_LEADER_OR_FOLLOWER) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return routing.awaitLeader(topic, result.index()).thenRun(() -> routing.metadata()
+                .leader(topic, result.index())
+                .filter(leader -> version >= LEADER_HINT_VERSION)
+                .ifPresent(leader ->
+                        result.currentLeader().setLeaderId(leader.broker()).setLeaderEpoch(leader.epoch())));
+    }
+
+    private static Errors errorCode(ApiError error, int version) {
+        if (error instanceof ApiError.InvalidRecord invalid) {
+            return errorCode(invalid.cause(), version);
+        } else if (error instanceof ApiError.NotAuthorized) {
+            return Errors.TOPIC_AUTHORIZATION_FAILED;
+        } else if (error instanceof ApiError.CorruptBatch corrupt) {
+            // Clients retry CORRUPT_MESSAGE, which can only help if the bytes were damaged in transit.
+            return corrupt.problem().startsWith(CorruptRecordBatchException.Reason.BAD_CRC.name())
+                    ? Errors.CORRUPT_MESSAGE
+                    : Errors.INVALID_RECORD;
+        } else if (error instanceof ApiError.InvalidRequest invalid) {
+            return switch (invalid.field()) {
+                case "topic" -> Errors.INVALID_TOPIC_EXCEPTION;
+                case ProduceValidator.TIMESTAMP_FIELD -> Errors.INVALID_TIMESTAMP;
+                default -> Errors.INVALID_RECORD;
+            };
+        }
+        Errors code = KafkaErrors.of(error);
+        return code == Errors.KAFKA_STORAGE_ERROR && version < STORAGE_ERROR_VERSION
+                ? Errors.NOT_LEADER_OR_FOLLOWER
+                : code;
+    }
+
+    /** With acks=0, only a disconnect can make the client refresh its metadata. */
+    private static void omitResponse(ProduceResponseData response, KafkaRequest request) {
+        request.omitResponse();
+        partitions(response)
+                .filter(partition -> partition.errorCode() != Errors.NONE.code())
+                .findFirst()
+                .ifPresent(failed -> request.closeConnection(
+                        "its request with acks=0 failed with " + Errors.forCode(failed.errorCode())));
+    }
+
+    private void addLeaderEndpoints(ProduceResponseData response) {
+        Set<Integer> leaders = partitions(response)
+                .map(partition -> partition.currentLeader().leaderId())
+                .filter(leader -> leader >= 0)
+                .collect(Collectors.toSet());
+        routing.nodes(leaders).forEach(node -> response.nodeEndpoints()
+                .add(new ProduceResponseData.NodeEndpoint()
+                        .setNodeId(node.id())
+                        .setHost(node.host())
+                        .setPort(node.port())
+                        .setRack(node.rack())));
+    }
+
+    private static Stream<PartitionProduceResponse> partitions(ProduceResponseData response) {
+        return response.responses().stream().flatMap(topic -> topic.partitionResponses().stream());
+    }
+
+    /** As in Kafka, a producer without a transactional id gets a new id, also when it asks for an epoch bump. */
+    CompletionStage<InitProducerIdResponseData> initProducerId(InitProducerIdRequestData data, KafkaRequest request) {
+        if (data.transactionalId() != null) {
+            return CompletableFuture.completedFuture(noProducerId(Errors.UNSUPPORTED_VERSION));
+        }
+        return CompletableFuture.completedFuture(request.context())
+                .thenCompose(caller -> api.initProducer(InitProducerRequest.getDefaultInstance(), caller))
+                .thenApply(allocated -> new InitProducerIdResponseData().setProducerId(allocated.getProducerId()))
+                .exceptionally(thrown -> {
+                    // Old Java clients treat REQUEST_TIMED_OUT as fatal in this response.
+                    Errors code = KafkaErrors.of(request.error(thrown));
+                    return noProducerId(code == Errors.REQUEST_TIMED_OUT ? Errors.COORDINATOR_LOAD_IN_PROGRESS : code);
+                });
+    }
+
+    private static InitProducerIdResponseData noProducerId(Errors error) {
+        return new InitProducerIdResponseData()
+                .setErrorCode(error.code())
+                .setProducerEpoch(RecordBatch.NO_PRODUCER_EPOCH);
+    }
+}
