@@ -12,7 +12,6 @@ import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import io.millrace.partition.replica.api.LogSlice;
@@ -61,10 +60,6 @@ public final class SimulatedReplicaLog implements ReplicaLog {
     public CompletionStage<Snapshot> buildSnapshot(
             LogPosition position, Configuration bootstrapConfiguration, StateMachine stateMachine) {
         return log.buildSnapshot(position, bootstrapConfiguration, stateMachine, blocking);
-    }
-
-    public CompletionStage<Payload> encodedSnapshot(LogPosition position) {
-        return log.encodedSnapshot(position);
     }
 
     public void onFlushed(long index) {

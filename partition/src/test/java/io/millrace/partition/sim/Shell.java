@@ -2,6 +2,7 @@ package io.millrace.partition.sim;
 
 import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
+import io.millrace.partition.raft.log.IncomingCompactedLog;
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.segment.OffsetReader;
@@ -20,7 +21,9 @@ import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.model.TermHistory;
 import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.runtime.SnapshotSender;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.SnapshotChunk;
 import io.millrace.partition.replica.SimulatedReplicaLog;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -50,7 +53,7 @@ final class Shell implements SimulatedLogWriter.Listener {
 
         record EntriesRead(Output.Replicate request, List<Entry> entries) implements Command {}
 
-        record SnapshotRead(Output.SendSnapshot request, Optional<Payload> snapshot) implements Command {}
+        record SnapshotRead(Output.SendSnapshot request, Optional<SnapshotChunk> snapshot) implements Command {}
 
         record SnapshotBuilt(Optional<Snapshot> snapshot) implements Command {}
     }
@@ -64,6 +67,7 @@ final class Shell implements SimulatedLogWriter.Listener {
     private final RaftCore core;
     private final SimulatedLogWriter writer;
     private final SimulatedReplicaLog log;
+    private final SnapshotSender snapshots;
     private final SimulatedPartition partition;
     /**
      * The log as the core sees it, from index 1. Includes entries that are not durable and entries replaced by a
@@ -114,6 +118,7 @@ final class Shell implements SimulatedLogWriter.Listener {
                 world.scenario.cacheBytesMax(),
                 world.scenario.behindBytes(),
                 this::readFiles);
+        this.snapshots = new SnapshotSender(opened, this::readFiles, random::nextLong);
         this.view = new ArrayList<>(member.disk.synced());
         this.partition = new SimulatedPartition(
                 this,
@@ -187,6 +192,14 @@ final class Shell implements SimulatedLogWriter.Listener {
         truncatingPrefix = false;
         world.counts.count(Fault.PREFIX_TRUNCATED);
         deliver(new Input.PrefixTruncated(start));
+    }
+
+    @Override
+    public void chunkStored(IncomingCompactedLog.Received received) {
+        if (received.endOffset().isPresent()) {
+            world.counts.count(Fault.COMPACTED_LOG_RECEIVED);
+        }
+        deliver(new Input.ChunkStored(received.bytes(), received.endOffset()));
     }
 
     /** Requests truncation of the log prefix up to the given index. */
@@ -429,6 +442,7 @@ final class Shell implements SimulatedLogWriter.Listener {
             read(request);
         }
         output.sendSnapshot().forEach(this::readSnapshot);
+        output.storeChunk().ifPresent(writer::storeChunk);
         output.truncatePrefixTo().ifPresent(this::buildSnapshotUpTo);
         setTimer(output.deadlineMillis());
         if (!core.isTransferring() && !stashed.isEmpty()) {
@@ -474,7 +488,8 @@ final class Shell implements SimulatedLogWriter.Listener {
     }
 
     private void buildSnapshotUpTo(long index) {
-        LogPosition position = log.prefixTruncationPoint(index);
+        LogPosition position = log.prefixTruncationPoint(
+                snapshots.truncationLimit(index, core.replicatedIndex(member.clock.nowMillis())));
         if (truncatingPrefix || position.index() <= core.status().logStart().index()) {
             return;
         }
@@ -489,7 +504,7 @@ final class Shell implements SimulatedLogWriter.Listener {
     }
 
     private void readSnapshot(Output.SendSnapshot request) {
-        log.encodedSnapshot(request.position()).whenComplete((snapshot, failure) -> {
+        snapshots.read(request, world.scenario.settings().appendBytesMax()).whenComplete((snapshot, failure) -> {
             if (failure != null) {
                 onReadFailure(failure);
             }
@@ -497,13 +512,14 @@ final class Shell implements SimulatedLogWriter.Listener {
         });
     }
 
-    private void sendSnapshot(Output.SendSnapshot request, Optional<Payload> snapshot) {
+    private void sendSnapshot(Output.SendSnapshot request, Optional<SnapshotChunk> snapshot) {
         boolean sends = snapshot.isPresent() && core.isLeaderIn(request.term());
         if (sends) {
             Message.InstallSnapshot message = core.installSnapshot(request, snapshot.get());
             world.counts.count(message.offset() == 0 ? Fault.SNAPSHOT_STARTED : Fault.SNAPSHOT_CONTINUED);
             send(message);
         }
+        var unused = snapshots.closeIfUnused(core.replicatedIndex(member.clock.nowMillis()));
         inbox.addFirst(new Command.Step(new Input.SnapshotSent(request.to(), request.term(), sends)));
     }
 

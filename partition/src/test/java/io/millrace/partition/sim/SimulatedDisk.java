@@ -136,7 +136,7 @@ final class SimulatedDisk {
         prefixTruncatedTo = flushed;
     }
 
-    private SegmentedLog log() {
+    SegmentedLog log() {
         SegmentedLog open = log;
         if (open == null) {
             throw new IllegalStateException("the log is not open");

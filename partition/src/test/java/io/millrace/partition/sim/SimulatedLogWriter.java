@@ -1,10 +1,12 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.log.IncomingCompactedLog;
 import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.SnapshotChunk;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -22,6 +24,8 @@ final class SimulatedLogWriter {
         void durable(Input.Durable durable);
 
         void prefixTruncated(LogPosition start);
+
+        void chunkStored(IncomingCompactedLog.Received received);
 
         void failed(Exception failure);
 
@@ -49,6 +53,7 @@ final class SimulatedLogWriter {
     private final Listener listener;
 
     private final ArrayDeque<Work> waiting = new ArrayDeque<>();
+    private final IncomingCompactedLog incoming = new IncomingCompactedLog();
     private boolean working;
     private boolean stopped;
     /** Whether an entry was written that must be flushed before it is reported. */
@@ -76,6 +81,7 @@ final class SimulatedLogWriter {
         OptionalLong truncation = behavior.truncation(truncateFrom);
         add(
                 () -> {
+                    incoming.discard();
                     if (truncation.isPresent()) {
                         disk.truncateFrom(truncation.getAsLong());
                     }
@@ -89,6 +95,17 @@ final class SimulatedLogWriter {
 
     void reset(Snapshot snapshot, long logEpoch) {
         add(() -> disk.reset(snapshot), true, Optional.of(new Input.Durable(logEpoch, snapshot.position())));
+    }
+
+    void storeChunk(SnapshotChunk chunk) {
+        add(
+                () -> {
+                    IncomingCompactedLog.Received received =
+                            incoming.add(disk.log().compacted(), chunk);
+                    report(() -> listener.chunkStored(received));
+                },
+                false,
+                Optional.empty());
     }
 
     void truncatePrefix(Snapshot snapshot) {

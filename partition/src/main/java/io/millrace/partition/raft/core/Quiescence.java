@@ -98,6 +98,7 @@ final class Quiescence {
                 || input instanceof Input.Durable
                 || input instanceof Input.Sent
                 || input instanceof Input.SnapshotSent
+                || input instanceof Input.ChunkStored
                 || input instanceof Input.TruncatePrefix
                 || input instanceof Input.PrefixTruncated);
     }

@@ -32,11 +32,10 @@ import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.Invariant;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.snapshot.SnapshotCodec;
+import io.millrace.partition.raft.snapshot.SnapshotChunk;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -149,6 +148,8 @@ public final class RaftCore {
             leaderReplication.onSent(sent);
         } else if (input instanceof Input.SnapshotSent sent) {
             snapshots.onSnapshotSent(sent);
+        } else if (input instanceof Input.ChunkStored stored) {
+            snapshots.onChunkStored(stored);
         } else if (input instanceof Input.TruncatePrefix request) {
             snapshots.onTruncatePrefix(request.index());
         } else if (input instanceof Input.PrefixTruncated truncated) {
@@ -329,11 +330,17 @@ public final class RaftCore {
 
     /**
      * Builds the message for one chunk of a snapshot. The member must still be the leader of the request's term.
-     *
-     * @param snapshot the complete snapshot, as encoded by {@link SnapshotCodec}
      */
-    public InstallSnapshot installSnapshot(Output.SendSnapshot request, Payload snapshot) {
-        return snapshots.installSnapshot(request, snapshot);
+    public InstallSnapshot installSnapshot(Output.SendSnapshot request, SnapshotChunk chunk) {
+        return new InstallSnapshot(self(), request.to(), request.term(), chunk.id(), chunk.offset(), chunk.bytes());
+    }
+
+    /**
+     * Returns how far the prefix can be truncated without deleting entries that a responsive follower lacks, or
+     * {@link Long#MAX_VALUE} if there is no such follower.
+     */
+    public long replicatedIndex(long nowMillis) {
+        return snapshots.replicatedIndex(nowMillis);
     }
 
     // --------------------------------------------------------------------------------------------------------- queries

@@ -288,6 +288,15 @@ public final class LeaderState {
         replicate(out);
     }
 
+    /** Returns the lowest match index of the members that were active since the given time. */
+    public long lowestMatchIndex(long sinceMillis) {
+        return peers.values().stream()
+                .filter(progress -> progress.wasActiveSince(sinceMillis))
+                .mapToLong(Progress::matchIndex)
+                .min()
+                .orElse(Long.MAX_VALUE);
+    }
+
     /** Sends the heartbeats and commit index updates that are due. */
     public void sendHeartbeats(long nowMillis, long commitIndex, Output.Builder out) {
         peers.forEach((peer, progress) -> {

@@ -24,7 +24,7 @@ public final class Progress {
     private boolean reading;
 
     /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */
-    private int snapshotBytes;
+    private long snapshotBytes;
 
     private boolean snapshotPaused;
 
@@ -287,7 +287,7 @@ public final class Progress {
         return !reading && !snapshotPaused;
     }
 
-    int snapshotBytes() {
+    long snapshotBytes() {
         return snapshotBytes;
     }
 
@@ -301,7 +301,7 @@ public final class Progress {
      * Records the follower's snapshot progress. If it has the whole snapshot or made no progress, the transfer pauses
      * until the next heartbeat. After a complete transfer, the follower's next message is an append acknowledgment.
      */
-    public void onSnapshotReceived(int bytes, int sizeBytes) {
+    public void onSnapshotReceived(long bytes, long sizeBytes) {
         snapshotPaused = bytes >= sizeBytes || bytes <= snapshotBytes;
         snapshotBytes = Math.max(0, bytes);
     }

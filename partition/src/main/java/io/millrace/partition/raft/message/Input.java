@@ -8,6 +8,7 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 
 /** An event or command for {@link RaftCore}. The core reacts to nothing else. */
@@ -114,6 +115,14 @@ public sealed interface Input {
 
     /** Requests a leadership transfer. The result is {@link CommandResult.TransferStarted} or {@link CommandResult.TransferRejected}. */
     record TransferLeadership(NodeId target) implements Input {}
+
+    /**
+     * The result of {@link Output#storeChunk}.
+     *
+     * @param bytes the number of leading bytes of that compacted log that this member has
+     * @param endOffset the end offset of the compacted log once it is verified, installed and durable
+     */
+    record ChunkStored(long bytes, OptionalLong endOffset) implements Input {}
 
     /** Reports that part of this member's log is unreadable. May be repeated. */
     record LogCorrupted() implements Input {}

@@ -133,18 +133,18 @@ public sealed interface Message {
      * InstallSnapshot (§5.1). Carries one snapshot chunk to a member that needs entries before the start of the
      * leader's log.
      *
-     * @param offset the position of the chunk in the encoded snapshot
+     * @param offset the position of the chunk in the transfer; see {@link SnapshotId}
      * @param chunk the chunk; an empty chunk at the end asks whether the transfer is complete
      */
-    record InstallSnapshot(NodeId from, NodeId to, long term, SnapshotId snapshot, int offset, Payload chunk)
+    record InstallSnapshot(NodeId from, NodeId to, long term, SnapshotId snapshot, long offset, Payload chunk)
             implements Message {}
 
     /**
-     * Reports how many leading bytes of the snapshot the follower has in memory.
+     * Reports how many leading bytes of the transfer the follower has received.
      *
      * @param incarnation the follower's incarnation ({@link HardState#incarnation})
      */
-    record SnapshotReceived(NodeId from, NodeId to, long term, SnapshotId snapshot, int bytes, long incarnation)
+    record SnapshotReceived(NodeId from, NodeId to, long term, SnapshotId snapshot, long bytes, long incarnation)
             implements Message {}
 
     /**

@@ -49,11 +49,11 @@ public final class MessageValidator {
         } else if (message instanceof Message.InstallSnapshot install) {
             checkSnapshot(install.snapshot(), install.term());
             checkRange(
-                    "snapshot offset", install.offset(), 0, install.snapshot().sizeBytes());
+                    "snapshot offset", install.offset(), 0, install.snapshot().transferBytes());
         } else if (message instanceof Message.SnapshotReceived received) {
             checkSnapshot(received.snapshot(), received.term());
             checkRange(
-                    "received bytes", received.bytes(), 0, received.snapshot().sizeBytes());
+                    "received bytes", received.bytes(), 0, received.snapshot().transferBytes());
         } else if (message instanceof Message.AppendAccepted accepted) {
             checkIndex("match index", accepted.matchIndex());
         } else if (message instanceof Message.AppendRejected rejected) {
@@ -90,6 +90,7 @@ public final class MessageValidator {
         checkRange("snapshot index", snapshot.position().index(), 1, INDEX_MAX);
         checkPosition(snapshot.position(), term);
         checkRange("snapshot size", snapshot.sizeBytes(), 1, Integer.MAX_VALUE);
+        checkRange("compacted log size", snapshot.compactedLog().sizeBytes(), 0, INDEX_MAX);
     }
 
     private static void checkPosition(LogPosition position, long senderTerm) {

@@ -6,6 +6,7 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.SnapshotChunk;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -17,6 +18,8 @@ import java.util.OptionalLong;
  *
  * @param hardState the state to persist before any other action
  * @param install a snapshot that replaces the whole log; only messages accompany it
+ * @param storeChunk a chunk of the leader's compacted log to write to disk; report the result with
+ *     {@link Input.ChunkStored}
  * @param truncateFrom the index from which to truncate the log, before {@link #append}
  * @param append the entries to append, in order
  * @param messages the messages to send
@@ -34,6 +37,7 @@ import java.util.OptionalLong;
 public record Output(
         Optional<HardState> hardState,
         Optional<Snapshot> install,
+        Optional<SnapshotChunk> storeChunk,
         OptionalLong truncateFrom,
         List<Entry> append,
         List<Message> messages,
@@ -60,7 +64,7 @@ public record Output(
      * {@link Message.InstallSnapshot} with {@link RaftCore#installSnapshot}, and then step with
      * {@link Input.SnapshotSent}. At most one read of a snapshot or of entries is outstanding per member.
      */
-    public record SendSnapshot(NodeId to, long term, LogPosition position, int offset) {}
+    public record SendSnapshot(NodeId to, long term, LogPosition position, long offset) {}
 
     /** The result of an {@link Input.ReadIndex}. */
     public record ReadResult(long readId, ReadOutcome outcome) {}
@@ -77,6 +81,7 @@ public record Output(
     public static final class Builder {
         private Optional<HardState> hardState = Optional.empty();
         private Optional<Snapshot> install = Optional.empty();
+        private Optional<SnapshotChunk> storeChunk = Optional.empty();
         private OptionalLong truncateFrom = OptionalLong.empty();
         private List<Entry> append = List.of();
         private List<Message> messages = List.of();
@@ -93,6 +98,10 @@ public record Output(
 
         public void install(Snapshot snapshot) {
             install = Optional.of(snapshot);
+        }
+
+        public void storeChunk(SnapshotChunk chunk) {
+            storeChunk = Optional.of(chunk);
         }
 
         public void truncateFrom(long index) {
@@ -139,6 +148,7 @@ public record Output(
             return new Output(
                     hardState,
                     install,
+                    storeChunk,
                     truncateFrom,
                     append,
                     messages,

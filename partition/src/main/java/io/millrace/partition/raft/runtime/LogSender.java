@@ -10,7 +10,8 @@ import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.message.Output;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.SnapshotChunk;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -27,7 +28,7 @@ final class LogSender {
     private record EntriesRead(Output.Replicate request, List<Entry> entries, @Nullable Throwable failure)
             implements Event {}
 
-    private record SnapshotRead(Output.SendSnapshot request, @Nullable Payload snapshot, @Nullable Throwable failure)
+    private record SnapshotRead(Output.SendSnapshot request, @Nullable SnapshotChunk chunk, @Nullable Throwable failure)
             implements Event {}
 
     /** A throttled send that may now be ready. */
@@ -35,11 +36,20 @@ final class LogSender {
 
     private record SendSnapshotChunk(Output.SendSnapshot request) implements Event {}
 
+    /** Time to check whether a follower still needs the open compacted log. */
+    private enum CheckSnapshot implements Event {
+        INSTANCE
+    }
+
+    private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
+
     private final ActorContext<RaftCommand> actor;
+    private final TimerScheduler<RaftCommand> timers;
     private final RaftGroup group;
     private final ReplicaContext context;
     private final RaftCore core;
     private final CachedLog log;
+    private final SnapshotSender snapshots;
     private final PeerMessenger peers;
     private final CatchUpThrottle throttle;
 
@@ -50,12 +60,15 @@ final class LogSender {
             ReplicaContext context,
             RaftCore core,
             CachedLog log,
+            SnapshotSender snapshots,
             PeerMessenger peers) {
         this.actor = actor;
         this.group = group;
         this.context = context;
         this.core = core;
         this.log = log;
+        this.timers = timers;
+        this.snapshots = snapshots;
         this.peers = peers;
         this.throttle = new CatchUpThrottle(context, timers, actor.getSelf(), this::isCatchingUp);
     }
@@ -95,6 +108,8 @@ final class LogSender {
         } else if (event instanceof SendSnapshotChunk delayed
                 && throttle.mayProceed(delayed.request().to(), delayed)) {
             readAndSend(delayed.request());
+        } else if (event instanceof CheckSnapshot) {
+            closeSnapshotIfUnused();
         }
         return Optional.empty();
     }
@@ -112,8 +127,15 @@ final class LogSender {
 
     private void readAndSend(Output.SendSnapshot request) {
         actor.pipeToSelf(
-                log.encodedSnapshot(request.position()),
+                snapshots.read(request, context.raft().appendBytesMax()),
                 (snapshot, failure) -> new SnapshotRead(request, snapshot, failure));
+    }
+
+    private void closeSnapshotIfUnused() {
+        if (snapshots.closeIfUnused(
+                core.replicatedIndex(context.monotonicMillis().getAsLong()))) {
+            timers.startSingleTimer(CheckSnapshot.INSTANCE, CHECK_INTERVAL);
+        }
     }
 
     private Input onEntriesRead(EntriesRead read) {
@@ -131,7 +153,7 @@ final class LogSender {
 
     private Input onSnapshotRead(SnapshotRead read) {
         Output.SendSnapshot request = read.request();
-        Payload snapshot = read.snapshot();
+        SnapshotChunk snapshot = read.chunk();
         boolean shouldSend = snapshot != null && core.isLeaderIn(request.term());
         int sizeBytes = 0;
         if (snapshot != null && shouldSend) {
@@ -141,6 +163,7 @@ final class LogSender {
         }
         throttle.onSent(request.to(), sizeBytes);
         reportCorruption(read.failure());
+        closeSnapshotIfUnused();
         return new Input.SnapshotSent(request.to(), request.term(), shouldSend);
     }
 

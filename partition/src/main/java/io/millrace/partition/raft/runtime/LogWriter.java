@@ -9,12 +9,14 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.raft.log.IncomingCompactedLog;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.storage.OutOfSpace;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.SnapshotChunk;
 import io.millrace.protocol.FlushPolicy;
 import java.io.IOException;
 import java.time.Duration;
@@ -51,6 +53,9 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
      * @param epoch as in {@link Write}
      */
     record Reset(long epoch, Snapshot snapshot) implements Command {}
+
+    /** Stores a chunk of the leader's compacted log. */
+    record StoreChunk(SnapshotChunk chunk) implements Command {}
 
     /** Deletes the entries that the snapshot covers. */
     record TruncatePrefix(Snapshot snapshot) implements Command {}
@@ -118,6 +123,9 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
      */
     record Durable(long epoch, LogPosition position) implements Event {}
 
+    /** The response to {@link StoreChunk}. */
+    record ChunkStored(IncomingCompactedLog.Received received) implements Event {}
+
     /** The response to {@link TruncatePrefix}. The log now starts after this position. */
     record PrefixTruncated(LogPosition start) implements Event {}
 
@@ -153,6 +161,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private FlushPolicy policy;
     private final ActorRef<Event> listener;
     private final LongConsumer fsyncNanos;
+    private final IncomingCompactedLog incoming = new IncomingCompactedLog();
     private @Nullable SegmentedLog log;
     /** Entries to append at the next flush, or before any other change to the log. */
     private final List<Entry> pendingEntries = new ArrayList<>();
@@ -205,6 +214,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
                 .onMessageEquals(Create.INSTANCE, this::onCreate)
                 .onMessage(Write.class, this::onWrite)
                 .onMessage(Reset.class, this::onReset)
+                .onMessage(StoreChunk.class, this::onStoreChunk)
                 .onMessage(TruncatePrefix.class, this::onTruncatePrefix)
                 .onMessageEquals(Roll.INSTANCE, () -> change(epoch, SegmentedLog::roll))
                 .onMessage(SetPolicy.class, this::onSetPolicy)
@@ -235,6 +245,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> onWrite(Write write) {
+        discardIncoming(); // A follower that receives entries needs no snapshot.
         // The truncation is durable when the call returns.
         write.truncateFrom().ifPresent(index -> change(write.epoch(), open -> open.truncateFrom(index)));
         if (log != null) {
@@ -246,10 +257,24 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> onReset(Reset reset) {
+        discardIncoming();
         return change(reset.epoch(), open -> {
             location.deleteProducerSnapshots();
             open.reset(reset.snapshot());
         });
+    }
+
+    private Behavior<Command> onStoreChunk(StoreChunk command) {
+        attempt(open -> listener.tell(new ChunkStored(incoming.add(open.compacted(), command.chunk()))));
+        return this;
+    }
+
+    private void discardIncoming() {
+        try {
+            incoming.discard();
+        } catch (IOException e) {
+            getContext().getLog().warn("Cannot delete a partly received compacted log", e);
+        }
     }
 
     private Behavior<Command> onTruncatePrefix(TruncatePrefix command) {
@@ -363,6 +388,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> onDelete() {
+        discardIncoming();
         SegmentedLog open = log;
         log = null;
         if (open != null) {
@@ -398,6 +424,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private void close() {
+        discardIncoming();
         SegmentedLog open = log;
         log = null;
         if (open != null) {

@@ -18,6 +18,7 @@ import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.message.Output;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.model.TermHistory;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
@@ -32,6 +33,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +54,13 @@ final class RaftMember {
 
     private record PeerDisconnected(String address) implements RaftCommand.Internal {}
 
+    /** Repeats a prefix truncation that was delayed for a follower. */
+    private enum RetryTruncation implements RaftCommand.Internal {
+        INSTANCE
+    }
+
+    private static final Duration TRUNCATION_RETRY_INTERVAL = Duration.ofMillis(500);
+
     private enum Deadline implements RaftCommand.Internal {
         REACHED
     }
@@ -69,6 +78,7 @@ final class RaftMember {
     private final MessageFilter filter;
     private final FrameReceiver receiver;
     private final ElectionPermit electionPermit;
+    private final SnapshotSender snapshots;
     private final LogSender sender;
     private final IsrTracker isrTracker = new IsrTracker();
 
@@ -84,6 +94,9 @@ final class RaftMember {
     private boolean truncatingPrefix;
     /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
     private long nextTruncationIndex;
+
+    /** The highest index of a prefix truncation that was delayed for a follower. */
+    private long delayedTruncationIndex;
 
     /** The last membership reported to the owner. */
     private Optional<Membership> reportedMembership = Optional.empty();
@@ -164,7 +177,11 @@ final class RaftMember {
                 context.electionLimiter().newTicket(() -> self.tell(ElectionPermit.Granted.INSTANCE)),
                 !group.id().isMetadata(),
                 context.raft().electionTimeoutMillisMax());
-        this.sender = new LogSender(actor, timers, group, context, core, log, peers);
+        this.snapshots = new SnapshotSender(
+                opened,
+                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER)),
+                () -> ThreadLocalRandom.current().nextLong());
+        this.sender = new LogSender(actor, timers, group, context, core, log, snapshots, peers);
         context.openLogs()
                 .register(group.id(), opened, problem -> self.tell(new RaftCommand.ReportCorruption(problem)));
         owner.tell(new RaftEvent.Started(log, opened.lastPosition().index(), opened.nextOffset(), found.start()));
@@ -190,6 +207,7 @@ final class RaftMember {
         context.reachabilityWatcher().watch(actor.getSelf(), Set.of(), Set.of());
         reportQuiesced(false);
         log.release();
+        snapshots.close();
     }
 
     /**
@@ -216,6 +234,8 @@ final class RaftMember {
             return stepIf(sender.on(event));
         } else if (command instanceof RaftCommand.TruncatePrefix truncation) {
             return step(new Input.TruncatePrefix(truncation.index()));
+        } else if (command instanceof RetryTruncation) {
+            return step(new Input.TruncatePrefix(delayedTruncationIndex));
         } else if (command instanceof SnapshotBuilt built) {
             return onSnapshotBuilt(built);
         } else if (command instanceof RaftCommand.ReportCorruption found) {
@@ -329,10 +349,16 @@ final class RaftMember {
      * Strips the entries from an append request when the disk is full, leaving a heartbeat with the leader's commit
      * index. If this member also lacks the previous entry, the request is rewritten to follow the log start. The
      * entries count as lost in transit. The leader's in-flight window therefore stays full, so it neither considers
-     * this member down nor keeps resending.
+     * this member down nor keeps resending. A chunk of a compacted log is stripped too.
      */
     private Message dropEntriesIfDiskFull(Message message) {
         boolean fits = group.id().isMetadata() || context.disk().space().followersAcceptRecords();
+        if (!fits
+                && message instanceof Message.InstallSnapshot install
+                && install.offset() < install.snapshot().compactedLog().sizeBytes()) {
+            return new Message.InstallSnapshot(
+                    install.from(), install.to(), install.term(), install.snapshot(), install.offset(), Payload.EMPTY);
+        }
         return !fits && message instanceof Message.AppendRequest request
                 ? new Message.AppendRequest(
                         request.from(),
@@ -355,6 +381,9 @@ final class RaftMember {
                 }
             }
             return step(new Input.Durable(durable.epoch(), durable.position()));
+        } else if (event instanceof LogWriter.ChunkStored stored) {
+            return step(new Input.ChunkStored(
+                    stored.received().bytes(), stored.received().endOffset()));
         } else if (event instanceof LogWriter.PrefixTruncated truncated) {
             var effect = step(new Input.PrefixTruncated(truncated.start()));
             onPrefixTruncationDone();
@@ -393,7 +422,14 @@ final class RaftMember {
             // lets the next truncation delete this segment even if nothing more is appended
             writer.tell(LogWriter.Roll.INSTANCE);
         }
-        LogPosition position = log.prefixTruncationPoint(index);
+        long allowed = context.disk().space().leadersAcceptRecords()
+                ? snapshots.truncationLimit(index, core.replicatedIndex(nowMillis()))
+                : index;
+        if (allowed < index) {
+            delayedTruncationIndex = Math.max(delayedTruncationIndex, index);
+            timers.startSingleTimer(RetryTruncation.INSTANCE, TRUNCATION_RETRY_INTERVAL);
+        }
+        LogPosition position = log.prefixTruncationPoint(allowed);
         if (position.index() <= log.start().index()) {
             return;
         } else if (truncatingPrefix) {
@@ -513,6 +549,7 @@ final class RaftMember {
             }
             out.sendSnapshot().forEach(sender::send);
             writeLog(out);
+            out.storeChunk().ifPresent(chunk -> writer.tell(new LogWriter.StoreChunk(chunk)));
             out.truncatePrefixTo().ifPresent(index -> truncatePrefix(index));
         }
         schedule(core.deadlineMillis());

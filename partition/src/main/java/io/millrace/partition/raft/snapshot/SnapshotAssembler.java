@@ -18,9 +18,10 @@ public final class SnapshotAssembler {
      * Adds a chunk if it is the next one. An oversized snapshot is ignored, and one that fails its checksum is
      * discarded and restarted.
      *
+     * @param offset the position of the chunk in the encoded snapshot
      * @return the snapshot once it is complete
      */
-    public Optional<Snapshot> add(SnapshotId snapshotId, int offset, Payload chunk) {
+    public Optional<Snapshot> add(SnapshotId snapshotId, long offset, Payload chunk) {
         if (snapshotId.sizeBytes() > Snapshot.BYTES_MAX) {
             return Optional.empty();
         }
@@ -59,7 +60,9 @@ public final class SnapshotAssembler {
         Payload encoded = Payload.wrap(bytes, 0, receivedBytes);
         try {
             Snapshot snapshot = SnapshotCodec.decode(encoded);
-            if (SnapshotCodec.idOf(encoded).equals(snapshotId)) {
+            if (SnapshotCodec.idOf(encoded)
+                    .withCompactedLog(snapshotId.compactedLog())
+                    .equals(snapshotId)) {
                 return Optional.of(snapshot);
             }
         } catch (IllegalArgumentException corrupt) {

@@ -7,6 +7,7 @@ import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.CompactedLogId;
 import io.millrace.partition.raft.snapshot.SnapshotId;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -20,7 +21,7 @@ import java.util.function.Function;
  */
 public final class RaftMessageCodec {
     private static final int ENTRY_BYTES = 13;
-    private static final int FIELDS_BYTES_MAX = 64;
+    private static final int FIELDS_BYTES_MAX = 80;
     /** A decoded entry is several times larger than an empty encoded one, so the frame size is not a sufficient limit. */
     private static final int ENTRIES_MAX = 1 << 18;
 
@@ -104,11 +105,11 @@ public final class RaftMessageCodec {
             to.putLong(rejected.incarnation());
         } else if (message instanceof Message.InstallSnapshot install) {
             putSnapshotId(to, install.snapshot());
-            to.putInt(install.offset());
+            to.putLong(install.offset());
             payloads.put(install.chunk(), to.putInt(install.chunk().sizeBytes()));
         } else if (message instanceof Message.SnapshotReceived received) {
             putSnapshotId(to, received.snapshot());
-            to.putInt(received.bytes()).putLong(received.incarnation());
+            to.putLong(received.bytes()).putLong(received.incarnation());
         } else if (message instanceof Message.VoteRequest request) {
             putPosition(to, request.lastPosition());
             to.put((byte) (request.byTransfer() ? 1 : 0));
@@ -212,9 +213,10 @@ public final class RaftMessageCodec {
             case 12 -> new Message.ReadIndexRequest(sender, to, term, from.getLong());
             case 13 -> new Message.ReadIndexResponse(sender, to, term, from.getLong(), getOutcome(from));
             case 14 ->
-                new Message.InstallSnapshot(sender, to, term, getSnapshotId(from), from.getInt(), payloads.apply(from));
+                new Message.InstallSnapshot(
+                        sender, to, term, getSnapshotId(from), from.getLong(), payloads.apply(from));
             case 15 ->
-                new Message.SnapshotReceived(sender, to, term, getSnapshotId(from), from.getInt(), from.getLong());
+                new Message.SnapshotReceived(sender, to, term, getSnapshotId(from), from.getLong(), from.getLong());
             case 16 -> new Message.RebuildRequest(sender, to, term, from.getLong());
             case 17 -> new Message.Resigned(sender, to, term);
             default -> throw new IllegalArgumentException("Unknown Raft message type " + type);
@@ -258,10 +260,12 @@ public final class RaftMessageCodec {
     private static void putSnapshotId(ByteBuffer to, SnapshotId id) {
         putPosition(to, id.position());
         to.putInt(id.sizeBytes()).putInt(id.crc());
+        to.putLong(id.compactedLog().tag()).putLong(id.compactedLog().sizeBytes());
     }
 
     private static SnapshotId getSnapshotId(ByteBuffer from) {
-        return new SnapshotId(getPosition(from), from.getInt(), from.getInt());
+        return new SnapshotId(
+                getPosition(from), from.getInt(), from.getInt(), new CompactedLogId(from.getLong(), from.getLong()));
     }
 
     private static void putPosition(ByteBuffer to, LogPosition position) {

@@ -20,11 +20,14 @@ import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.message.Output;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.CompactedLogId;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.SnapshotChunk;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
 import io.millrace.partition.raft.snapshot.SnapshotId;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -111,12 +114,18 @@ class RaftSnapshotTest {
             return harness.receiveRejected(member, 7, LogPosition.ZERO, 99);
         }
 
+        private SnapshotChunk chunkFor(Output.SendSnapshot request) {
+            return SnapshotChunk.ofSnapshot(SNAPSHOT, CompactedLogId.NONE, request.offset(), SETTINGS.appendBytesMax());
+        }
+
         @Test
         void sendsSnapshotToFollowerWithEmptyLog() {
             Output output = restartedEmpty(3);
             assertThat(output.sendSnapshot()).containsExactly(new Output.SendSnapshot(node(3), 2, at(4, 1), 0));
             assertThat(RaftHarness.findReplicateRequest(output, 3)).isEmpty();
-            assertThat(harness.core.installSnapshot(output.sendSnapshot().get(0), SNAPSHOT))
+            assertThat(harness.core.installSnapshot(
+                            output.sendSnapshot().get(0),
+                            chunkFor(output.sendSnapshot().get(0))))
                     .isEqualTo(new Message.InstallSnapshot(SELF, node(3), 2, ID, 0, SNAPSHOT));
         }
 
@@ -181,7 +190,10 @@ class RaftSnapshotTest {
             assertThat(received(SIZE).sendSnapshot()).isEmpty();
             Output.SendSnapshot request =
                     harness.elapse(SETTINGS.heartbeatMillis()).sendSnapshot().get(0);
-            assertThat(harness.core.installSnapshot(request, SNAPSHOT).chunk().sizeBytes())
+            assertThat(harness.core
+                            .installSnapshot(request, chunkFor(request))
+                            .chunk()
+                            .sizeBytes())
                     .isZero();
         }
 
@@ -210,6 +222,14 @@ class RaftSnapshotTest {
         }
 
         @Test
+        void keepsEntriesOnlyForResponsiveFollowers() {
+            restartedEmpty(3);
+            assertThat(harness.core.replicatedIndex(harness.nowMillis())).isZero();
+            assertThat(harness.core.replicatedIndex(harness.nowMillis() + 11 * SETTINGS.electionTimeoutMillisMin()))
+                    .isEqualTo(Long.MAX_VALUE);
+        }
+
+        @Test
         void doesNotResendWhileFollowerInstallsSnapshot() {
             restartedEmpty(3);
             harness.step(new Input.SnapshotSent(node(3), 2, true));
@@ -217,6 +237,51 @@ class RaftSnapshotTest {
             assertThat(harness.receiveAccepted(3, 0, 99).sendSnapshot())
                     .as("the follower is still writing the snapshot")
                     .isEmpty();
+        }
+    }
+
+    @Nested
+    @DisplayName("a follower that is sent a compacted log")
+    class FollowerWithCompactedLog {
+        private static final long FILE_BYTES = 5L << 32;
+
+        private final RaftHarness harness = follower(3, 1);
+
+        private Output receive(long tag, long offset) {
+            SnapshotId id = ID.withCompactedLog(new CompactedLogId(tag, FILE_BYTES));
+            return harness.receive(new Message.InstallSnapshot(node(2), SELF, 3, id, offset, SNAPSHOT));
+        }
+
+        @Test
+        void installsTheSnapshotOnlyAfterTheFile() {
+            assertThat(receive(1, FILE_BYTES).install()).isEmpty();
+            assertThat(receive(1, FILE_BYTES).storeChunk())
+                    .as("one chunk at a time")
+                    .isEmpty();
+            harness.step(new Input.ChunkStored(FILE_BYTES, OptionalLong.of(17)));
+            assertThat(receive(1, FILE_BYTES).install()).isPresent();
+        }
+
+        @Test
+        void ignoresASnapshotWhoseFileLeavesAHole() {
+            receive(1, 0);
+            harness.step(new Input.ChunkStored(FILE_BYTES, OptionalLong.of(16)));
+            assertThat(receive(1, FILE_BYTES).install()).isEmpty();
+        }
+
+        @Test
+        void doesNotCountTheFileOfAnotherTransfer() {
+            receive(1, 0);
+            harness.step(new Input.ChunkStored(FILE_BYTES, OptionalLong.of(17)));
+            assertThat(receive(2, FILE_BYTES).install()).isEmpty();
+        }
+
+        @Test
+        void keepsALogThatContainsTheSnapshotPosition() {
+            harness.receiveAppend(2, 3, at(1, 1), 0, 1, 1, 1);
+            Output output = receive(1, 0);
+            assertThat(output.storeChunk()).isEmpty();
+            assertThat(output.committed()).hasValue(4);
         }
     }
 

@@ -31,6 +31,7 @@ import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.snapshot.CompactedLogId;
 import io.millrace.partition.raft.snapshot.SnapshotId;
 import io.millrace.partition.raft.transport.FrameReceiver;
 import io.millrace.partition.raft.transport.InboundFrame;
@@ -127,6 +128,13 @@ class HostileMessageTest {
                 new Message.AppendRejected(PEER, SELF, 5, Long.MIN_VALUE, LogPosition.ZERO),
                 new Message.VoteRequest(PEER, SELF, 5, new LogPosition(1, 6)),
                 new Message.Quiesce(PEER, SELF, 5, LogPosition.ZERO),
+                new Message.InstallSnapshot(
+                        PEER,
+                        SELF,
+                        5,
+                        new SnapshotId(new LogPosition(1, 1), 9, 0, new CompactedLogId(1, -5)),
+                        0,
+                        Payload.EMPTY),
                 new Message.InstallSnapshot(
                         PEER, SELF, 5, new SnapshotId(new LogPosition(1, 1), -1, 0), 0, Payload.EMPTY),
                 append(5, new LogPosition(Long.MAX_VALUE, 1)),

@@ -23,6 +23,7 @@ import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.snapshot.CompactedLogId;
 import io.millrace.partition.raft.snapshot.SnapshotId;
 import io.millrace.partition.replica.ReplicaGroup;
 import java.io.NotSerializableException;
@@ -85,6 +86,14 @@ class ReplicaSerializerTest {
                 new Message.AppendRequest(one, two, 4, LogPosition.ZERO, List.of(), 0),
                 new Message.InstallSnapshot(one, two, 4, snapshot, 70_000, Payload.wrap(new byte[100_000], 5, 90_000)),
                 new Message.InstallSnapshot(one, two, 4, snapshot, 170_000, Payload.EMPTY),
+                new Message.InstallSnapshot(
+                        one,
+                        two,
+                        4,
+                        snapshot.withCompactedLog(new CompactedLogId(-3, 9L << 32)),
+                        5L << 32,
+                        Payload.EMPTY),
+                new Message.SnapshotReceived(one, two, 4, snapshot, 5L << 32, 77),
                 new Message.SnapshotReceived(one, two, 4, snapshot, 70_000, 77),
                 new Message.AppendAccepted(one, two, 4, 9, -3),
                 new Message.AppendAccepted(one, two, 4, 9, -3, false),

@@ -11,7 +11,6 @@ import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import java.io.IOException;
@@ -256,11 +255,6 @@ public final class CachedLog implements ReplicaLog {
     @Override
     public CompletionStage<Optional<Snapshot>> startSnapshot() {
         return blocking(log::startSnapshot);
-    }
-
-    /** Returns the encoded snapshot at this position. */
-    public CompletionStage<Payload> encodedSnapshot(LogPosition position) {
-        return blocking(() -> log.encodedSnapshot(position));
     }
 
     /**
