@@ -41,6 +41,7 @@ import io.millrace.partition.replica.api.LeaderObserved;
 import java.nio.file.Files;
 import java.time.Clock;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Consumer;
 
 /**
@@ -149,7 +150,9 @@ final class CoreServices {
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
                 CoordinatorSettings.Limits.withCheckpointBytes(LocalReplicaHost.GROUPS_SEGMENT_BYTES),
-                (topic, reason) -> {});
+                (topic, reason) -> resources
+                        .metrics()
+                        .recordUnreadableCoordinatorRecord(topic, reason.name().toLowerCase(Locale.ROOT)));
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(

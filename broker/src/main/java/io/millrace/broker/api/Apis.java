@@ -7,6 +7,7 @@ import io.millrace.broker.api.admin.RecordDeletion;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.fetch.LeaderReadApi;
+import io.millrace.broker.api.group.ConsumerGroupApi;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.api.memory.RequestMemoryPool;
@@ -55,6 +56,7 @@ public record Apis(
         LeaderReadApi leaderReads,
         MetadataApi metadata,
         GroupApi groups,
+        ConsumerGroupApi consumerGroups,
         ConsumeApi consume,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
@@ -199,6 +201,7 @@ public record Apis(
                         executor),
                 new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
                 groups,
+                new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
                 consume,
                 admin,
                 clusterAdmin,

@@ -64,6 +64,7 @@ final class AkkaOverlay {
                 s.autoCreateTopics(),
                 s.cleanupInterval(),
                 s.groupOffsetsRetention(),
+                s.kafkaConsumers(),
                 s.leaderBalance(),
                 s.followerRead(),
                 s.metricsTopicsMax(),

@@ -66,6 +66,7 @@ public record BrokerSettings(
         boolean autoCreateTopics,
         Duration cleanupInterval,
         Duration groupOffsetsRetention,
+        KafkaConsumers kafkaConsumers,
         LeaderBalance leaderBalance,
         boolean followerRead,
         int metricsTopicsMax,
@@ -99,6 +100,9 @@ public record BrokerSettings(
 
     /** An address that the broker listens on, with the keys of the settings (below {@code millrace}) that define it. */
     public record ListenAddress(String hostKey, String portKey, HostPort address) {}
+
+    /** The timeouts that the broker sets for members that use Kafka's consumer protocol (KIP-848). */
+    public record KafkaConsumers(Duration sessionTimeout, Duration heartbeatInterval) {}
 
     /** The format of log lines. */
     public enum LogFormat {

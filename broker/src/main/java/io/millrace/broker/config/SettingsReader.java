@@ -105,6 +105,7 @@ final class SettingsReader {
                 config.flag("auto-create-topics"),
                 config.durationBetween("cleanup-interval", Duration.ofSeconds(1), Duration.ofDays(1)),
                 config.durationBetween("groups.offsets-retention", Duration.ofMinutes(1), Duration.ofDays(3650)),
+                kafkaConsumers(),
                 leaderBalance(),
                 config.flag("follower-read"),
                 config.intBetween("metrics.topics-max", 0, 100_000),
@@ -142,6 +143,15 @@ final class SettingsReader {
         config.check(
                 mode.equals("manual") || mode.equals("auto"), key, "is '" + mode + "', but must be manual or auto");
         return mode.equals("auto");
+    }
+
+    private BrokerSettings.KafkaConsumers kafkaConsumers() {
+        Duration session = config.durationBetween(
+                "groups.consumer.session-timeout", Duration.ofSeconds(1), Duration.ofMinutes(30));
+        return new BrokerSettings.KafkaConsumers(
+                session,
+                config.durationBetween(
+                        "groups.consumer.heartbeat-interval", Duration.ofMillis(10), session.dividedBy(2)));
     }
 
     private BrokerSettings.LeaderBalance leaderBalance() {

@@ -5,6 +5,7 @@ import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.MemberSubscription;
+import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
 
@@ -21,19 +22,8 @@ final class GroupRequestValidator {
     private GroupRequestValidator() {}
 
     static MemberSettings membership(MemberSubscription requested, RequestContext context) {
-        check(
-                requested.getTopicsCount() <= TOPICS_MAX,
-                "topics",
-                "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
-        for (String topic : requested.getTopicsList()) {
-            TopicName.validationErrorForCreate(topic).ifPresent(problem -> {
-                throw new ApiError.InvalidTopicName(topic, problem).asException();
-            });
-        }
-        check(
-                requested.getPattern().length() <= PATTERN_LENGTH_MAX,
-                "pattern",
-                "must have at most " + PATTERN_LENGTH_MAX + " characters");
+        checkTopics(requested.getTopicsList());
+        checkPattern(requested.getPattern());
         checkOptional("instance_id", requested.getInstanceId());
         checkOptional("rack", requested.getRack());
         checkOptional("assignor", requested.getAssignor());
@@ -56,6 +46,25 @@ final class GroupRequestValidator {
                 requested.getPattern().isEmpty()
                         ? Optional.empty()
                         : Optional.of(GroupConversions.subscriber(context)));
+    }
+
+    static void checkTopics(List<String> topics) {
+        check(
+                topics.size() <= TOPICS_MAX,
+                "topics",
+                "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
+        for (String topic : topics) {
+            TopicName.validationErrorForCreate(topic).ifPresent(problem -> {
+                throw new ApiError.InvalidTopicName(topic, problem).asException();
+            });
+        }
+    }
+
+    static void checkPattern(String pattern) {
+        check(
+                pattern.length() <= PATTERN_LENGTH_MAX,
+                "pattern",
+                "must have at most " + PATTERN_LENGTH_MAX + " characters");
     }
 
     private static long millis(String field, int requested, long defaultMillis, long max) {

@@ -162,7 +162,8 @@ public final class GroupCoordinatorClient {
 
     private CompletionStage<Optional<TopicMetadata>> topic(GroupCommand command, long timeoutMillis) {
         boolean createsGroup = command instanceof GroupCommand.Commit
-                || (command instanceof GroupCommand.Heartbeat heartbeat && heartbeat.epoch() == 0);
+                || (command instanceof GroupCommand.Heartbeat heartbeat && heartbeat.epoch() == 0)
+                || (command instanceof GroupCommand.ConsumerHeartbeat consumer && consumer.epoch() == 0);
         return createsGroup
                 ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)
                 : CompletableFuture.completedFuture(coordinators.topic());

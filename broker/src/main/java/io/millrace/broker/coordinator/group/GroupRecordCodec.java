@@ -3,6 +3,7 @@ package io.millrace.broker.coordinator.group;
 import io.millrace.broker.coordinator.format.StoredGrant;
 import io.millrace.broker.coordinator.format.StoredGroup;
 import io.millrace.broker.coordinator.format.StoredGroupRecord;
+import io.millrace.broker.coordinator.format.StoredKafkaConsumer;
 import io.millrace.broker.coordinator.format.StoredMarker;
 import io.millrace.broker.coordinator.format.StoredMember;
 import io.millrace.broker.coordinator.format.StoredOffset;
@@ -114,6 +115,11 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
         settings.subscriber()
                 .ifPresent(subscriber -> stored.setSubscriber(
                         StoredSubscriber.newBuilder().setUser(subscriber.user()).setHost(subscriber.host())));
+        member.kafkaConsumer()
+                .ifPresent(consumer -> stored.setKafkaConsumer(StoredKafkaConsumer.newBuilder()
+                        .setClientId(consumer.clientId())
+                        .setClientHost(consumer.clientHost())
+                        .setPreviousEpoch(consumer.previousEpoch())));
         return stored.build();
     }
 
@@ -137,7 +143,11 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                 target,
                 decodeGrants(stored.getOwnedList()),
                 decodeGrants(stored.getRevokingList()),
-                stored.getTemporarilyLeft());
+                stored.getTemporarilyLeft(),
+                Optional.of(stored.getKafkaConsumer())
+                        .filter(consumer -> stored.hasKafkaConsumer())
+                        .map(consumer -> new Member.KafkaConsumer(
+                                consumer.getClientId(), consumer.getClientHost(), consumer.getPreviousEpoch())));
     }
 
     private static StoredGrant encodeGrant(Member.HeldPartition held) {

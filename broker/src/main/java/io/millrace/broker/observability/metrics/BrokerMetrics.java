@@ -1,5 +1,6 @@
 package io.millrace.broker.observability.metrics;
 
+import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
@@ -64,6 +65,14 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public ClientPortMeters clientPort() {
         return clientPort;
+    }
+
+    public void recordUnreadableCoordinatorRecord(String topic, String reason) {
+        Counter.builder("millrace.coordinator.unreadable.records")
+                .description("Records that a coordinator could not replay when it loaded its log.")
+                .tags("topic", topic, "reason", reason)
+                .register(registry)
+                .increment();
     }
 
     public void recordJournalFsync(long nanos) {

@@ -20,11 +20,11 @@ import org.junit.jupiter.api.Test;
 class GroupJsonTest {
     private static final String COMMAND_IDS =
             """
-            commit delete describe fetch-offsets heartbeat leave list-groups
+            commit consumer-heartbeat delete describe fetch-offsets heartbeat leave list-groups
             """;
     private static final String REPLY_IDS =
             """
-            assigned described done listed offsets offsets-committed rejected
+            assigned consumer-assigned described done listed offsets offsets-committed rejected
             """;
     /** Only the errors that a coordinator returns. */
     private static final String ERROR_IDS =

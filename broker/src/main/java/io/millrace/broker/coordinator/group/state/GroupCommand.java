@@ -4,6 +4,7 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedSet;
 
 /**
  * A request to a coordinator. Names and sizes are already validated.
@@ -12,6 +13,9 @@ import java.util.Set;
  * must never be renamed.
  */
 public sealed interface GroupCommand {
+    /** The field that an {@code InvalidRequest} error names if the group's members use another protocol. */
+    String PROTOCOL_FIELD = "group protocol";
+
     /** Returns the name of the group, or an empty string if the command is for all groups. */
     String group();
 
@@ -25,6 +29,32 @@ public sealed interface GroupCommand {
     record Heartbeat(
             String group, String memberId, long epoch, Optional<MemberSettings> settings, Set<PartitionKey> owned)
             implements GroupCommand {}
+
+    /**
+     * A heartbeat of Kafka's consumer protocol (KIP-848). Returns {@link GroupReply.ConsumerAssigned} or an error.
+     *
+     * @param epoch 0 to join
+     * @param owned the partitions that the member owns, or empty if they are unchanged
+     */
+    record ConsumerHeartbeat(
+            String group,
+            String memberId,
+            long epoch,
+            String clientId,
+            MemberSettings.Subscriber client,
+            long sessionTimeoutMillis,
+            SettingsChanges changes,
+            Optional<Set<PartitionKey>> owned)
+            implements GroupCommand {}
+
+    /** Changes to {@link MemberSettings}. An absent value, or an empty instance id, is unchanged. */
+    record SettingsChanges(
+            String instanceId,
+            Optional<String> rack,
+            Optional<Long> rebalanceTimeoutMillis,
+            Optional<SortedSet<String>> topics,
+            Optional<String> pattern,
+            Optional<String> assignor) {}
 
     /** Leaves the group. Returns {@link GroupReply.Done}. */
     record Leave(String group, String memberId, boolean retainAssignment) implements GroupCommand {}

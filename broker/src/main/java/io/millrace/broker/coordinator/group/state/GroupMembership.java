@@ -52,6 +52,10 @@ final class GroupMembership {
         });
     }
 
+    SessionTracker sessions() {
+        return sessions;
+    }
+
     OptionalLong nextDeadlineMillis() {
         return sessions.nextDeadlineMillis();
     }
@@ -64,7 +68,9 @@ final class GroupMembership {
                 due = sessions.due(nowMillis)) {
             SessionTracker.Key key = due.get();
             ConsumerGroup group = table.group(key.group()).orElseThrow();
-            if (sessions.isExpired(key, nowMillis)) {
+            // A Kafka consumer does not stop by itself when its rebalance timeout ends, so it is fenced.
+            if (sessions.isExpired(key, nowMillis)
+                    || group.member(key.memberId()).orElseThrow().isKafkaConsumer()) {
                 remove(key.group(), key.memberId(), decision);
                 updateTargets(group, decision);
             } else {
@@ -107,9 +113,14 @@ final class GroupMembership {
         SessionTracker.Key key = new SessionTracker.Key(heartbeat.group(), heartbeat.memberId());
         Optional<ConsumerGroup> group = table.group(heartbeat.group());
         Optional<Member> found = group.flatMap(known -> known.member(heartbeat.memberId()));
-        if (found.isEmpty() && heartbeat.epoch() == 0) {
+        Optional<ApiError> conflict = heartbeat.epoch() == 0 ? checkProtocol(key.group(), false) : Optional.empty();
+        if (conflict.isPresent()) {
+            return error(conflict.get());
+        } else if (found.isEmpty() && heartbeat.epoch() == 0) {
             return join(heartbeat, decision);
-        } else if (found.isEmpty() || found.get().temporarilyLeft()) {
+        } else if (found.isEmpty()
+                || found.get().temporarilyLeft()
+                || found.get().isKafkaConsumer()) {
             return error(new ApiError.UnknownMember(key.group(), key.memberId()));
         }
         Member member = found.get();
@@ -160,34 +171,60 @@ final class GroupMembership {
         if (heartbeat.settings().isEmpty()) {
             return error(new ApiError.InvalidRequest("subscription", "is required when joining"));
         }
-        MemberSettings membership = heartbeat.settings().get();
-        Optional<ApiError> problem = validate(membership, membership);
+        Optional<ApiError> problem = add(
+                heartbeat.group(), heartbeat.memberId(), heartbeat.settings().get(), Optional.empty(), decision);
         if (problem.isPresent()) {
             return error(problem.get());
         }
-        String name = heartbeat.group();
+        reconcile(table.group(heartbeat.group()).orElseThrow(), decision);
+        return assigned(heartbeat.group(), heartbeat.memberId());
+    }
+
+    /** Returns an error if the group's members use the other protocol. */
+    Optional<ApiError> checkProtocol(String group, boolean isKafkaConsumer) {
+        return table.group(group)
+                .flatMap(known -> known.members().values().stream().findFirst())
+                .filter(member -> member.isKafkaConsumer() != isKafkaConsumer)
+                .map(member -> new ApiError.InvalidRequest(
+                        GroupCommand.PROTOCOL_FIELD,
+                        "the members of group '" + group + "' use "
+                                + (isKafkaConsumer ? "the native protocol" : "Kafka's consumer protocol")
+                                + "; stop them first, or use another group"));
+    }
+
+    /** Adds a member with a target assignment but no partitions, or returns why it cannot join. */
+    Optional<ApiError> add(
+            String name,
+            String memberId,
+            MemberSettings membership,
+            Optional<Member.KafkaConsumer> kafkaConsumer,
+            DecisionBuilder decision) {
+        Optional<ApiError> problem = validate(membership, membership);
+        if (problem.isPresent()) {
+            return problem;
+        }
         Optional<Map.Entry<String, Member>> previousInstance =
                 membership.isStatic() ? instance(name, membership.instanceId()) : Optional.empty();
         if (previousInstance.isPresent() && !previousInstance.get().getValue().temporarilyLeft()) {
-            return error(new ApiError.InstanceIdInUse(
+            return Optional.of(new ApiError.InstanceIdInUse(
                     name, membership.instanceId(), previousInstance.get().getKey()));
         }
         if (!limits.admits(table, name)) {
-            return error(new ApiError.TooManyGroups(name, limits.groupsMax()));
+            return Optional.of(new ApiError.TooManyGroups(name, limits.groupsMax()));
         }
         int members = table.group(name).map(group -> group.members().size()).orElse(0);
         if (previousInstance.isEmpty() && members >= limits.membersMax()) {
-            return error(new ApiError.GroupFull(name, limits.membersMax()));
+            return Optional.of(new ApiError.GroupFull(name, limits.membersMax()));
         }
         long epoch = decision.newEpoch(name);
-        Member member = Member.joining(membership, epoch);
+        Member member = Member.joining(membership, epoch, kafkaConsumer);
         if (previousInstance.isPresent()) {
             // Keep the targets unchanged, so that the other members are not affected.
             member = member.withTarget(previousInstance.get().getValue().target());
             remove(name, previousInstance.get().getKey(), decision);
         }
-        decision.emit(new CoordinatorRecord.MemberRecord(name, heartbeat.memberId(), member));
-        SessionTracker.Key key = new SessionTracker.Key(name, heartbeat.memberId());
+        decision.emit(new CoordinatorRecord.MemberRecord(name, memberId, member));
+        SessionTracker.Key key = new SessionTracker.Key(name, memberId);
         sessions.renew(key, decision.nowMillis + membership.sessionTimeoutMillis());
         // This may be a delayed duplicate of a join whose member has expired. This fences that member's earlier epoch.
         sessions.observeEpoch(key, epoch);
@@ -196,17 +233,16 @@ final class GroupMembership {
                 || !previousInstance.get().getValue().settings().equals(membership)) {
             updateTargets(group, decision);
         }
-        reconcile(group, decision);
-        return assigned(name, heartbeat.memberId());
+        return Optional.empty();
     }
 
-    private Optional<Map.Entry<String, Member>> instance(String group, String instanceId) {
+    Optional<Map.Entry<String, Member>> instance(String group, String instanceId) {
         return table.group(group).flatMap(known -> known.members().entrySet().stream()
                 .filter(entry -> entry.getValue().settings().instanceId().equals(instanceId))
                 .findFirst());
     }
 
-    private Optional<ApiError> validate(MemberSettings membership, MemberSettings before) {
+    Optional<ApiError> validate(MemberSettings membership, MemberSettings before) {
         if (!membership.instanceId().equals(before.instanceId())) {
             return Optional.of(new ApiError.InvalidRequest("instance_id", "cannot be changed after joining"));
         } else if (!membership.assignor().isEmpty() && !assignors.names().contains(membership.assignor())) {
@@ -281,22 +317,24 @@ final class GroupMembership {
         return table.group(group)
                 .flatMap(known -> known.member(memberId))
                 .filter(member -> !member.temporarilyLeft())
-                .<GroupReply>map(member -> {
-                    Set<PartitionKey> owned = member.ownedSince().keySet();
-                    return new GroupReply.Assigned(
-                            member.epoch(),
-                            List.copyOf(owned),
-                            topics.names(owned),
-                            member.settings().sessionTimeoutMillis(),
-                            member.settings().rebalanceTimeoutMillis());
-                })
+                .<GroupReply>map(this::assignmentOf)
                 .orElseGet(() -> error(new ApiError.UnknownMember(group, memberId)));
+    }
+
+    GroupReply.Assigned assignmentOf(Member member) {
+        Set<PartitionKey> owned = member.ownedSince().keySet();
+        return new GroupReply.Assigned(
+                member.epoch(),
+                List.copyOf(owned),
+                topics.names(owned),
+                member.settings().sessionTimeoutMillis(),
+                member.settings().rebalanceTimeoutMillis());
     }
 
     // Assignment.
 
     /** Recomputes the target assignment, and emits records only for the members whose target changed. */
-    private void updateTargets(ConsumerGroup group, DecisionBuilder decision) {
+    void updateTargets(ConsumerGroup group, DecisionBuilder decision) {
         targets.of(group, topics).forEach((id, target) -> {
             Member member = group.member(id).orElseThrow();
             if (!member.target().equals(target)) {
@@ -307,13 +345,13 @@ final class GroupMembership {
 
     /**
      * Revokes the partitions that are not in a member's target, and grants those that are, if no other member holds
-     * them.
+     * them. Kafka consumers are skipped, because they are reconciled in their own heartbeats.
      */
     private void reconcile(ConsumerGroup group, DecisionBuilder decision) {
         Map<PartitionKey, String> owners = group.owners();
         for (String id : List.copyOf(group.members().keySet())) {
             Member member = group.member(id).orElseThrow();
-            if (member.temporarilyLeft()) {
+            if (member.temporarilyLeft() || member.isKafkaConsumer()) {
                 continue;
             }
             SortedMap<PartitionKey, Long> owned = member.ownedSince();

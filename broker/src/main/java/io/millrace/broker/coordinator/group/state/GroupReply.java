@@ -31,6 +31,13 @@ public sealed interface GroupReply {
         }
     }
 
+    /**
+     * The current assignment of a Kafka consumer.
+     *
+     * @param mustBeSent whether the response includes the assignment; otherwise it must omit it
+     */
+    record ConsumerAssigned(Assigned current, boolean mustBeSent) implements GroupReply {}
+
     /** The outcome for each partition of the command, in order. */
     record OffsetsCommitted(List<CommitOutcome> outcomes) implements GroupReply {}
 

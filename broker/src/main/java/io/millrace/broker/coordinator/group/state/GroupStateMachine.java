@@ -52,6 +52,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private final Authorizer authorizer;
     private final Limits limits;
     private final GroupMembership membership;
+    private final KafkaConsumerMembership kafkaConsumers;
     /** For each empty group, the local time since which its emptiness has not been recorded in the log. */
     private final Map<String, Long> emptySince = new HashMap<>();
 
@@ -69,6 +70,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         this.table = table;
         this.authorizer = authorizer;
         this.membership = new GroupMembership(table, assignors, limits);
+        this.kafkaConsumers = new KafkaConsumerMembership(table, membership);
         this.limits = limits;
         this.emptyRecordedMillis = nowMillis;
         for (ConsumerGroup group : table.groups().values()) {
@@ -129,6 +131,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                     + "' is malformed; check the group's offsets, delete the group, and set the offsets again"));
         } else if (command instanceof GroupCommand.Heartbeat heartbeat) {
             return membership.heartbeat(heartbeat, decision);
+        } else if (command instanceof GroupCommand.ConsumerHeartbeat heartbeat) {
+            return kafkaConsumers.heartbeat(heartbeat, decision);
         } else if (command instanceof GroupCommand.Commit commit) {
             return commit(commit, decision);
         } else if (command instanceof GroupCommand.FetchOffsets fetch) {
@@ -164,6 +168,14 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             return error(new ApiError.UnknownMember(commit.group(), commit.memberId()));
         } else if (!limits.admits(table, commit.group())) {
             return error(new ApiError.TooManyGroups(commit.group(), limits.groupsMax()));
+        } else if (member.filter(Member::isKafkaConsumer).isPresent()) {
+            Set<PartitionKey> partitions = new TreeSet<>();
+            commit.offsets().forEach(offset -> partitions.add(offset.partition()));
+            Optional<ApiError> stale = KafkaConsumerMembership.checkCommit(
+                    commit.group(), commit.memberId(), member.get(), commit.epoch(), partitions);
+            if (stale.isPresent()) {
+                return error(stale.get());
+            }
         } else if (fromMember && commit.epoch() > member.get().epoch()) {
             return error(GroupMembership.epochAheadError(commit.memberId(), commit.epoch(), member.get()));
         } else if (fromMember && commit.epoch() < 1) {
@@ -173,12 +185,12 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                     commit.epoch(),
                     member.get().epoch()));
         }
-        SortedMap<PartitionKey, Long> held = member.map(Member::ownedSince).orElseGet(TreeMap::new);
-        member.ifPresent(known -> held.putAll(known.revokingSince()));
+        SortedMap<PartitionKey, Long> held = member.map(Member::heldSince).orElseGet(TreeMap::new);
+        boolean mustOwn = fromMember && !member.orElseThrow().isKafkaConsumer();
         List<GroupReply.CommitOutcome> outcomes = new ArrayList<>();
         for (GroupCommand.PartitionOffset offset : commit.offsets()) {
             Long since = held.get(offset.partition());
-            if (fromMember && (since == null || since > commit.epoch())) {
+            if (mustOwn && (since == null || since > commit.epoch())) {
                 outcomes.add(notCommitted(new ApiError.PartitionNotOwned(
                         commit.group(),
                         commit.memberId(),
@@ -233,6 +245,13 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             Optional<Member> member = group.flatMap(known -> known.member(fetch.memberId()));
             if (member.isEmpty()) {
                 return error(new ApiError.UnknownMember(fetch.group(), fetch.memberId()));
+            } else if (member.get().isKafkaConsumer()
+                    && fetch.epoch() != member.get().epoch()) {
+                return error(new ApiError.FencedMemberEpoch(
+                        fetch.group(),
+                        fetch.memberId(),
+                        fetch.epoch(),
+                        member.get().epoch()));
             } else if (fetch.epoch() > member.get().epoch()) {
                 return error(GroupMembership.epochAheadError(fetch.memberId(), fetch.epoch(), member.get()));
             }
@@ -256,6 +275,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private GroupReply describe(ConsumerGroup group) {
         Set<PartitionKey> named = new TreeSet<>(group.owners().keySet());
         named.addAll(group.offsets().keySet());
+        group.members().values().forEach(member -> named.addAll(member.target()));
         return new GroupReply.Described(
                 group.name(),
                 group.state(),

@@ -4,6 +4,7 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -24,6 +25,7 @@ import java.util.TreeSet;
  * @param revoking the partitions that the member must release before another member gets them, each with the epoch of
  *     its grant
  * @param temporarilyLeft whether this static member has left temporarily; it keeps its target and owns nothing
+ * @param kafkaConsumer present if the member uses Kafka's consumer protocol (KIP-848) instead of the native one
  */
 public record Member(
         MemberSettings settings,
@@ -31,7 +33,15 @@ public record Member(
         SortedSet<PartitionKey> target,
         List<HeldPartition> owned,
         List<HeldPartition> revoking,
-        boolean temporarilyLeft) {
+        boolean temporarilyLeft,
+        Optional<KafkaConsumer> kafkaConsumer) {
+    /**
+     * The additional state of a member that uses Kafka's consumer protocol.
+     *
+     * @param previousEpoch the epoch before the current one, which the member still has if it missed a response
+     */
+    public record KafkaConsumer(String clientId, String clientHost, long previousEpoch) {}
+
     /**
      * A partition that a member holds.
      *
@@ -45,29 +55,31 @@ public record Member(
         revoking = List.copyOf(revoking);
     }
 
-    static Member joining(MemberSettings settings, long epoch) {
-        return new Member(settings, epoch, Collections.emptySortedSet(), List.of(), List.of(), false);
+    static Member joining(MemberSettings settings, long epoch, Optional<KafkaConsumer> kafkaConsumer) {
+        return new Member(settings, epoch, Collections.emptySortedSet(), List.of(), List.of(), false, kafkaConsumer);
     }
 
     Member with(MemberSettings changed) {
-        return new Member(changed, epoch, target, owned, revoking, temporarilyLeft);
+        return new Member(changed, epoch, target, owned, revoking, temporarilyLeft, kafkaConsumer);
     }
 
     Member withTarget(SortedSet<PartitionKey> changed) {
-        return new Member(settings, epoch, changed, owned, revoking, temporarilyLeft);
+        return new Member(settings, epoch, changed, owned, revoking, temporarilyLeft, kafkaConsumer);
     }
 
     Member leftTemporarily() {
-        return new Member(settings, epoch, target, List.of(), List.of(), true);
+        return new Member(settings, epoch, target, List.of(), List.of(), true, kafkaConsumer);
     }
 
     /** Returns a copy with a new assignment and epoch. */
     Member withOwned(SortedMap<PartitionKey, Long> changed, SortedMap<PartitionKey, Long> toRevoke, long newEpoch) {
-        return new Member(settings, newEpoch, target, toList(changed), toList(toRevoke), temporarilyLeft);
+        Optional<KafkaConsumer> consumer = kafkaConsumer.map(
+                known -> newEpoch == epoch ? known : new KafkaConsumer(known.clientId(), known.clientHost(), epoch));
+        return new Member(settings, newEpoch, target, toList(changed), toList(toRevoke), temporarilyLeft, consumer);
     }
 
     Member withRevoking(SortedMap<PartitionKey, Long> remaining) {
-        return new Member(settings, epoch, target, owned, toList(remaining), temporarilyLeft);
+        return new Member(settings, epoch, target, owned, toList(remaining), temporarilyLeft, kafkaConsumer);
     }
 
     public SortedMap<PartitionKey, Long> ownedSince() {
@@ -76,6 +88,17 @@ public record Member(
 
     public SortedMap<PartitionKey, Long> revokingSince() {
         return toMap(revoking);
+    }
+
+    /** Returns the partitions that are owned or being revoked, each with the epoch of its grant. */
+    SortedMap<PartitionKey, Long> heldSince() {
+        SortedMap<PartitionKey, Long> held = ownedSince();
+        held.putAll(revokingSince());
+        return held;
+    }
+
+    boolean isKafkaConsumer() {
+        return kafkaConsumer.isPresent();
     }
 
     private static SortedMap<PartitionKey, Long> toMap(List<HeldPartition> held) {
