@@ -17,6 +17,9 @@ import java.util.regex.Pattern;
  * @param location the exact origin: file and line, environment variable, command line key, or scope of a dynamic setting
  */
 public record ConfiguredValue(String key, Object value, Origin origin, Optional<String> location) {
+    /** The text in place of a secret value. */
+    public static final String HIDDEN = "(not shown)";
+
     /** Matches keys whose values are hidden: Millrace's initial users, and the secrets of libraries. */
     private static final Pattern SECRET = Pattern.compile(
             ".*(initial-users|password|passwd|secret|passphrase|credential|(api|access|private)-?key|token).*");
@@ -59,7 +62,7 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
         ConfigOrigin origin = entry.getValue().origin();
         String description = origin.description();
         Object value = isSecret(key, entry.getValue().unwrapped())
-                ? "(not shown)"
+                ? HIDDEN
                 : entry.getValue().unwrapped();
         if (description.startsWith(SettingsLoader.ORIGIN_ENVIRONMENT)) {
             return new ConfiguredValue(

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.listener.kafka.admin.AdminHandlers;
 import io.millrace.broker.listener.kafka.records.RecordHandlers;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
@@ -47,6 +48,7 @@ public final class KafkaProtocol implements ClientProtocol {
     private static KafkaHandlers handlers(Apis apis, LiveSettings live, Executor executor) {
         KafkaHandlers handlers = new KafkaHandlers();
         RecordHandlers.register(handlers, apis);
+        AdminHandlers.register(handlers, apis, live);
         return handlers;
     }
 

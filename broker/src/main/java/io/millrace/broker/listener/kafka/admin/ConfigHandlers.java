@@ -1,0 +1,296 @@
+package io.millrace.broker.listener.kafka.admin;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.AlterBrokerConfigResponse;
+import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.AlterTopicResponse;
+import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
+import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.shaded.kafka.clients.admin.AlterConfigOp.OpType;
+import io.millrace.shaded.kafka.common.config.ConfigResource;
+import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
+import io.millrace.shaded.kafka.common.message.AlterConfigsResponseData;
+import io.millrace.shaded.kafka.common.message.DescribeConfigsRequestData;
+import io.millrace.shaded.kafka.common.message.DescribeConfigsRequestData.DescribeConfigsResource;
+import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData;
+import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
+import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResult;
+import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsSynonym;
+import io.millrace.shaded.kafka.common.message.IncrementalAlterConfigsRequestData;
+import io.millrace.shaded.kafka.common.message.IncrementalAlterConfigsResponseData;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
+import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigType;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The handlers of DescribeConfigs, AlterConfigs and IncrementalAlterConfigs, for topics and brokers. */
+final class ConfigHandlers {
+    private record Operation(String name, @Nullable OpType type, @Nullable String value) {}
+
+    /** The changes to one resource. Unless it is incremental, it resets all other settings. */
+    private record Alteration(byte type, String name, List<Operation> operations, boolean incremental) {
+        List<Object> resource() {
+            return List.of(type, name);
+        }
+    }
+
+    private final Apis apis;
+    private final LiveSettings live;
+
+    ConfigHandlers(Apis apis, LiveSettings live) {
+        this.apis = apis;
+        this.live = live;
+    }
+
+    /** Returns a config that is its own first synonym, as in Kafka. */
+    static DescribeConfigsResourceResult config(
+            String name, @Nullable String value, ConfigSource source, ConfigType type) {
+        var config = new DescribeConfigsResourceResult()
+                .setName(name)
+                .setValue(value)
+                .setConfigSource(source.id())
+                .setConfigType(type.id())
+                .setDocumentation(null);
+        config.synonyms().add(synonym(name, value, source));
+        return config;
+    }
+
+    static DescribeConfigsSynonym synonym(String name, @Nullable String value, ConfigSource source) {
+        return new DescribeConfigsSynonym().setName(name).setValue(value).setSource(source.id());
+    }
+
+    /** Returns the values of a topic without overrides. */
+    static Map<TopicSetting, String> topicDefaults(BrokerSettings broker) {
+        return TopicSettings.DEFAULT.describe(broker.topicSettingDefaults()).stream()
+                .collect(Collectors.toMap(TopicSettings.Description::setting, TopicSettings.Description::value));
+    }
+
+    CompletionStage<DescribeConfigsResponseData> describe(DescribeConfigsRequestData data, KafkaRequest request) {
+        // A repeated resource is described once, so that a small request cannot cause a huge response.
+        Set<List<Object>> seen = new HashSet<>();
+        List<DescribeConfigsResource> resources = data.resources().stream()
+                .filter(resource -> seen.add(List.of(resource.resourceType(), resource.resourceName())))
+                .toList();
+        return new EntryRunner(request)
+                .run(
+                        resources,
+                        (resource, context) -> configsOf(resource, context)
+                                .thenApply(all ->
+                                        described(resource, EntryError.NONE).setConfigs(selected(all, resource, data))),
+                        ConfigHandlers::described)
+                .thenApply(results -> new DescribeConfigsResponseData().setResults(results));
+    }
+
+    private CompletionStage<List<DescribeConfigsResourceResult>> configsOf(
+            DescribeConfigsResource resource, RequestContext context) {
+        return switch (ConfigResource.Type.forId(resource.resourceType())) {
+            case TOPIC -> CompletableFuture.completedFuture(topicConfigs(resource.resourceName(), context));
+            case BROKER ->
+                describeBroker(context).thenApply(described -> {
+                    OptionalInt broker = brokerOf(resource.resourceName());
+                    if (broker.isEmpty()) {
+                        return BrokerConfigs.ofCluster(described);
+                    } else if (broker.getAsInt() != described.getBrokerId()) {
+                        throw new Refusal(
+                                Errors.INVALID_REQUEST,
+                                "This is broker " + described.getBrokerId() + ". Send the request to broker "
+                                        + broker.getAsInt() + ".");
+                    }
+                    return BrokerConfigs.ofBroker(described, live.get());
+                });
+            case GROUP, CLIENT_METRICS, BROKER_LOGGER -> CompletableFuture.completedFuture(List.of());
+            case UNKNOWN -> throw unsupported(resource.resourceType());
+        };
+    }
+
+    private List<DescribeConfigsResourceResult> topicConfigs(String topic, RequestContext context) {
+        List<TopicSettings.Description> settings = apis.admin().describeTopicSettings(topic, context);
+        Map<TopicSetting, String> defaults = topicDefaults(live.get());
+        return settings.stream()
+                .map(one -> {
+                    TopicSetting setting = one.setting();
+                    ConfigSource source = one.isOverridden() ? ConfigSource.TOPIC_CONFIG : ConfigSource.DEFAULT_CONFIG;
+                    var config = config(
+                            setting.key(),
+                            one.value(),
+                            source,
+                            ConfigType.valueOf(setting.type().name()));
+                    if (one.isOverridden() && defaults.containsKey(setting)) {
+                        config.synonyms()
+                                .add(synonym(setting.key(), defaults.get(setting), ConfigSource.DEFAULT_CONFIG));
+                    }
+                    return config.setDocumentation(setting.documentation());
+                })
+                .toList();
+    }
+
+    private static List<DescribeConfigsResourceResult> selected(
+            List<DescribeConfigsResourceResult> all,
+            DescribeConfigsResource resource,
+            DescribeConfigsRequestData data) {
+        Set<String> keys = Set.copyOf(Objects.requireNonNullElse(resource.configurationKeys(), List.of()));
+        return all.stream()
+                .filter(config -> keys.isEmpty() || keys.contains(config.name()))
+                .map(config -> data.includeSynonyms() ? config : config.setSynonyms(List.of()))
+                .map(config -> data.includeDocumentation() ? config : config.setDocumentation(null))
+                .toList();
+    }
+
+    private static DescribeConfigsResult described(DescribeConfigsResource resource, EntryError error) {
+        return new DescribeConfigsResult()
+                .setResourceType(resource.resourceType())
+                .setResourceName(resource.resourceName())
+                .setErrorCode(error.code())
+                .setErrorMessage(error.message());
+    }
+
+    CompletionStage<AlterConfigsResponseData> alter(AlterConfigsRequestData data, KafkaRequest request) {
+        List<Alteration> alterations = data.resources().stream()
+                .map(resource -> new Alteration(
+                        resource.resourceType(),
+                        resource.resourceName(),
+                        resource.configs().stream()
+                                .map(one -> new Operation(one.name(), OpType.SET, one.value()))
+                                .toList(),
+                        false))
+                .toList();
+        return applyAll(
+                        alterations,
+                        data.validateOnly(),
+                        request,
+                        (alteration, error) -> new AlterConfigsResponseData.AlterConfigsResourceResponse()
+                                .setResourceType(alteration.type())
+                                .setResourceName(alteration.name())
+                                .setErrorCode(error.code())
+                                .setErrorMessage(error.message()))
+                .thenApply(results -> new AlterConfigsResponseData().setResponses(results));
+    }
+
+    CompletionStage<IncrementalAlterConfigsResponseData> alterIncrementally(
+            IncrementalAlterConfigsRequestData data, KafkaRequest request) {
+        List<Alteration> alterations = data.resources().stream()
+                .map(resource -> new Alteration(
+                        resource.resourceType(),
+                        resource.resourceName(),
+                        resource.configs().stream()
+                                .map(one -> new Operation(one.name(), OpType.forId(one.configOperation()), one.value()))
+                                .toList(),
+                        true))
+                .toList();
+        return applyAll(
+                        alterations,
+                        data.validateOnly(),
+                        request,
+                        (alteration, error) -> new IncrementalAlterConfigsResponseData.AlterConfigsResourceResponse()
+                                .setResourceType(alteration.type())
+                                .setResourceName(alteration.name())
+                                .setErrorCode(error.code())
+                                .setErrorMessage(error.message()))
+                .thenApply(results -> new IncrementalAlterConfigsResponseData().setResponses(results));
+    }
+
+    private <R> CompletionStage<List<R>> applyAll(
+            List<Alteration> alterations,
+            boolean validateOnly,
+            KafkaRequest request,
+            BiFunction<Alteration, EntryError, R> result) {
+        Set<List<Object>> duplicates = EntryRunner.duplicates(alterations, Alteration::resource);
+        EntryRunner.Step<Alteration, Void> step = (alteration, context) -> {
+            if (duplicates.contains(alteration.resource())) {
+                throw new Refusal(Errors.INVALID_REQUEST, "The request lists this resource more than once.");
+            }
+            return switch (ConfigResource.Type.forId(alteration.type())) {
+                case TOPIC -> alterTopic(alteration, validateOnly, context).thenAccept(done -> {});
+                case BROKER -> alterBroker(alteration, validateOnly, context).thenAccept(done -> {});
+                default -> throw unsupported(alteration.type());
+            };
+        };
+        return new EntryRunner(request).change(alterations, step, result);
+    }
+
+    private CompletionStage<AlterTopicResponse> alterTopic(
+            Alteration alteration, boolean validateOnly, RequestContext context) {
+        Function<String, Optional<String>> lists =
+                name -> apis.admin().describeTopicSettings(alteration.name(), context).stream()
+                        .filter(one -> one.setting().key().equals(name)
+                                && one.setting().type() == TopicSetting.Type.LIST)
+                        .map(TopicSettings.Description::value)
+                        .findFirst();
+        ConfigChange change = new ConfigChange();
+        alteration.operations().forEach(one -> change.add(one.name(), one.type(), one.value(), lists));
+        if (!alteration.incremental()) {
+            change.resetOthers(Arrays.stream(TopicSetting.values()).map(TopicSetting::key));
+        }
+        AlterTopicRequest request = AlterTopicRequest.newBuilder()
+                .setName(alteration.name())
+                .putAllSettings(change.set())
+                .addAllResetSettings(change.reset())
+                .setLeaderWaitMillis(0)
+                .build();
+        return apis.admin().alterTopic(request, validateOnly, context);
+    }
+
+    private CompletionStage<AlterBrokerConfigResponse> alterBroker(
+            Alteration alteration, boolean validateOnly, RequestContext context) {
+        OptionalInt broker = brokerOf(alteration.name());
+        ConfigChange change = new ConfigChange();
+        alteration.operations().stream()
+                .filter(one -> one.type() != OpType.DELETE || !BrokerConfigs.THROTTLES.contains(one.name()))
+                .forEach(one -> change.add(
+                        BrokerConfigs.writableName(one.name()), one.type(), one.value(), name -> Optional.empty()));
+        CompletionStage<Set<String>> replaced = alteration.incremental()
+                ? CompletableFuture.completedFuture(Set.of())
+                : describeBroker(context).thenApply(described -> BrokerConfigs.overrides(described, broker)
+                        .keySet());
+        return replaced.thenCompose(names -> {
+            change.resetOthers(names.stream());
+            AlterBrokerConfigRequest.Builder request = AlterBrokerConfigRequest.newBuilder()
+                    .putAllSettings(change.set())
+                    .addAllResetSettings(change.reset());
+            broker.ifPresent(request::setBrokerId);
+            return apis.clusterAdmin().alterBrokerConfig(request.build(), validateOnly, context);
+        });
+    }
+
+    private CompletionStage<DescribeBrokerConfigResponse> describeBroker(RequestContext context) {
+        return apis.clusterAdmin().describeBrokerConfig(DescribeBrokerConfigRequest.getDefaultInstance(), context);
+    }
+
+    /** Returns empty for the empty name, which stands for all brokers. */
+    private static OptionalInt brokerOf(String name) {
+        if (!name.matches("|0|[1-9][0-9]{0,8}")) {
+            throw new Refusal(
+                    Errors.INVALID_REQUEST,
+                    "The name of a broker resource must be a broker id, or empty for all brokers.");
+        }
+        return name.isEmpty() ? OptionalInt.empty() : OptionalInt.of(Integer.parseInt(name));
+    }
+
+    private static Refusal unsupported(byte type) {
+        return new Refusal(
+                Errors.INVALID_REQUEST,
+                "The resource type " + ConfigResource.Type.forId(type)
+                        + " is not supported. Only topics and brokers have configs.");
+    }
+}

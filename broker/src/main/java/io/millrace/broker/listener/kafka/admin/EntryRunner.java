@@ -1,0 +1,120 @@
+package io.millrace.broker.listener.kafka.admin;
+
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * The execution of a request's entries, a few at a time and within one deadline. An entry that has not started by the
+ * deadline fails with REQUEST_TIMED_OUT. Thread-safe.
+ */
+final class EntryRunner {
+    /** The controller decides one request at a time, so more would only fill its queue. */
+    static final int IN_FLIGHT_MAX = 8;
+
+    /** The timeout of a request that has none. */
+    private static final int DEFAULT_TIMEOUT_MILLIS = 30_000;
+
+    /** The work for one entry. It may throw. */
+    @FunctionalInterface
+    interface Step<E, R> {
+        CompletionStage<R> start(E entry, RequestContext context);
+    }
+
+    private final KafkaRequest request;
+    private final long deadlineNanos;
+
+    EntryRunner(KafkaRequest request) {
+        this(request, 0);
+    }
+
+    /** Starts the deadline. A timeout that is not positive selects the default. */
+    EntryRunner(KafkaRequest request, int timeoutMillis) {
+        this.request = request;
+        this.deadlineNanos = System.nanoTime()
+                + TimeUnit.MILLISECONDS.toNanos(timeoutMillis > 0 ? timeoutMillis : DEFAULT_TIMEOUT_MILLIS);
+    }
+
+    /** Returns the keys that occur more than once. */
+    static <E, K> Set<K> duplicates(Collection<E> entries, Function<E, K> key) {
+        Set<K> seen = new HashSet<>();
+        return entries.stream().map(key).filter(one -> !seen.add(one)).collect(Collectors.toSet());
+    }
+
+    /** Runs entries that have no result except their error, which is {@link EntryError#NONE} for a success. */
+    <E, T, R> CompletionStage<List<R>> change(
+            Collection<E> entries, Step<E, T> step, BiFunction<E, EntryError, R> result) {
+        return run(
+                entries,
+                (entry, context) -> step.start(entry, context).thenApply(done -> result.apply(entry, EntryError.NONE)),
+                result);
+    }
+
+    /** Returns the results in the order of the entries. */
+    <E, R> CompletionStage<List<R>> run(Collection<E> entries, Step<E, R> step, BiFunction<E, EntryError, R> failure) {
+        List<E> all = List.copyOf(entries);
+        AtomicReferenceArray<R> results = new AtomicReferenceArray<>(all.size());
+        AtomicInteger next = new AtomicInteger();
+        IntFunction<CompletionStage<Void>> start =
+                index -> one(all.get(index), step, failure).thenAccept(result -> results.set(index, result));
+        CompletableFuture<?>[] lanes = new CompletableFuture<?>[Math.min(IN_FLIGHT_MAX, all.size())];
+        for (int i = 0; i < lanes.length; i++) {
+            CompletableFuture<Void> lane = new CompletableFuture<>();
+            lanes[i] = lane;
+            advance(lane, next, all.size(), start);
+        }
+        return CompletableFuture.allOf(lanes)
+                .thenApply(done ->
+                        IntStream.range(0, all.size()).mapToObj(results::get).toList());
+    }
+
+    /** Runs a single step. Its failure becomes a result. */
+    <E, R> CompletionStage<R> one(E entry, Step<E, R> step, BiFunction<E, EntryError, R> failure) {
+        return CompletableFuture.completedFuture(entry)
+                .thenCompose(same -> step.start(entry, context()))
+                .exceptionally(thrown -> failure.apply(entry, EntryError.of(thrown, request)));
+    }
+
+    /** Starts entries until one has to wait. It loops, because recursion over completed stages overflows the stack. */
+    private static void advance(
+            CompletableFuture<Void> lane, AtomicInteger next, int count, IntFunction<CompletionStage<Void>> start) {
+        for (int index = next.getAndIncrement(); index < count; index = next.getAndIncrement()) {
+            CompletableFuture<Void> started = start.apply(index).toCompletableFuture();
+            if (!started.isDone() || started.isCompletedExceptionally()) {
+                var unused = started.whenComplete((done, thrown) -> {
+                    if (thrown == null) {
+                        advance(lane, next, count, start);
+                    } else {
+                        lane.completeExceptionally(thrown);
+                    }
+                });
+                return;
+            }
+        }
+        lane.complete(null);
+    }
+
+    private RequestContext context() {
+        long remainingMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime());
+        if (remainingMillis <= 0) {
+            throw new EntryError.Refusal(
+                    Errors.REQUEST_TIMED_OUT,
+                    "The request timed out before this entry was started. Send fewer entries or a longer timeout.");
+        }
+        return request.context(remainingMillis);
+    }
+}

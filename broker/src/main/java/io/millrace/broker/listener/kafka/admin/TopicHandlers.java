@@ -1,0 +1,270 @@
+package io.millrace.broker.listener.kafka.admin;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.Topic;
+import io.millrace.shaded.kafka.common.Uuid;
+import io.millrace.shaded.kafka.common.message.CreatePartitionsRequestData;
+import io.millrace.shaded.kafka.common.message.CreatePartitionsRequestData.CreatePartitionsTopic;
+import io.millrace.shaded.kafka.common.message.CreatePartitionsResponseData;
+import io.millrace.shaded.kafka.common.message.CreatePartitionsResponseData.CreatePartitionsTopicResult;
+import io.millrace.shaded.kafka.common.message.CreateTopicsRequestData;
+import io.millrace.shaded.kafka.common.message.CreateTopicsRequestData.CreatableReplicaAssignment;
+import io.millrace.shaded.kafka.common.message.CreateTopicsRequestData.CreatableTopic;
+import io.millrace.shaded.kafka.common.message.CreateTopicsResponseData;
+import io.millrace.shaded.kafka.common.message.CreateTopicsResponseData.CreatableTopicConfigs;
+import io.millrace.shaded.kafka.common.message.CreateTopicsResponseData.CreatableTopicResult;
+import io.millrace.shaded.kafka.common.message.CreateTopicsResponseData.CreatableTopicResultCollection;
+import io.millrace.shaded.kafka.common.message.DeleteRecordsRequestData;
+import io.millrace.shaded.kafka.common.message.DeleteRecordsResponseData;
+import io.millrace.shaded.kafka.common.message.DeleteRecordsResponseData.DeleteRecordsPartitionResult;
+import io.millrace.shaded.kafka.common.message.DeleteRecordsResponseData.DeleteRecordsPartitionResultCollection;
+import io.millrace.shaded.kafka.common.message.DeleteRecordsResponseData.DeleteRecordsTopicResult;
+import io.millrace.shaded.kafka.common.message.DeleteRecordsResponseData.DeleteRecordsTopicResultCollection;
+import io.millrace.shaded.kafka.common.message.DeleteTopicsRequestData;
+import io.millrace.shaded.kafka.common.message.DeleteTopicsRequestData.DeleteTopicState;
+import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData;
+import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData.DeletableTopicResult;
+import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData.DeletableTopicResultCollection;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
+
+/** The handlers of CreateTopics, DeleteTopics, CreatePartitions and DeleteRecords. */
+final class TopicHandlers {
+    /** Clients retry until a partition has a leader, so a slow election need not delay the other entries. */
+    private static final int LEADER_WAIT_MILLIS = 5_000;
+
+    private static final int DEFAULT = -1;
+
+    private final Apis apis;
+    private final TopicIds topicIds;
+    private final LiveSettings live;
+
+    TopicHandlers(Apis apis, LiveSettings live) {
+        this.live = live;
+        this.apis = apis;
+        this.topicIds = new TopicIds(apis.clusterId());
+    }
+
+    CompletionStage<CreateTopicsResponseData> createTopics(CreateTopicsRequestData data, KafkaRequest request) {
+        Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatableTopic::name);
+        return new EntryRunner(request, data.timeoutMs())
+                .run(
+                        data.topics(),
+                        (topic, context) -> {
+                            requireUnique(topic.name(), duplicates);
+                            CreateTopicRequest creation = creation(topic);
+                            return apis.admin()
+                                    .createTopic(creation, data.validateOnly(), context)
+                                    .thenApply(response -> created(creation, response.getTopic(), data.validateOnly()));
+                        },
+                        (topic, error) -> new CreatableTopicResult()
+                                .setName(topic.name())
+                                .setErrorCode(error.code())
+                                .setErrorMessage(error.message()))
+                .thenApply(results -> new CreateTopicsResponseData()
+                        .setTopics(new CreatableTopicResultCollection(results.iterator())));
+    }
+
+    private static CreateTopicRequest creation(CreatableTopic topic) {
+        CreateTopicRequest.Builder creation = CreateTopicRequest.newBuilder()
+                .setName(topic.name())
+                .setPartitions(topic.numPartitions())
+                .setReplicationFactor(topic.replicationFactor())
+                .setLeaderWaitMillis(LEADER_WAIT_MILLIS);
+        if (!topic.assignments().isEmpty()
+                && (topic.numPartitions() != DEFAULT || topic.replicationFactor() != DEFAULT)) {
+            throw new Refusal(
+                    Errors.INVALID_REQUEST,
+                    "With an assignment, the partition count and the replication factor must be -1.");
+        } else if (topic.numPartitions() == 0) {
+            throw new Refusal(
+                    Errors.INVALID_PARTITIONS, "The partition count is 0. Use at least 1, or -1 for the default.");
+        } else if (topic.replicationFactor() == 0) {
+            throw new Refusal(
+                    Errors.INVALID_REPLICATION_FACTOR,
+                    "The replication factor is 0. Use at least 1, or -1 for the default.");
+        }
+        for (int partition = 0; partition < topic.assignments().size(); partition++) {
+            CreatableReplicaAssignment replicas = topic.assignments().find(partition);
+            if (replicas == null) {
+                throw new Refusal(
+                        Errors.INVALID_REPLICA_ASSIGNMENT,
+                        "The assignment lacks partition " + partition + ". Number the partitions from 0 without gaps.");
+            }
+            creation.addAssignmentBuilder().addAllBrokers(replicas.brokerIds());
+        }
+        topic.configs()
+                .forEach(config ->
+                        creation.putSettings(config.name(), ConfigChange.requireValue(config.name(), config.value())));
+        return creation.build();
+    }
+
+    private CreatableTopicResult created(CreateTopicRequest creation, Topic topic, boolean validateOnly) {
+        BrokerSettings broker = live.get();
+        Map<TopicSetting, String> defaults = ConfigHandlers.topicDefaults(broker);
+        List<CreatableTopicConfigs> configs = new ArrayList<>();
+        for (var one : TopicSettings.of(topic.getSettingsMap()).describe(broker.topicSettingDefaults())) {
+            boolean overridden = creation.containsSettings(one.setting().key())
+                    || !one.value().equals(defaults.get(one.setting()));
+            configs.add(new CreatableTopicConfigs()
+                    .setName(one.setting().key())
+                    .setValue(one.value())
+                    .setConfigSource((overridden ? ConfigSource.TOPIC_CONFIG : ConfigSource.DEFAULT_CONFIG).id()));
+        }
+        return new CreatableTopicResult()
+                .setName(topic.getName())
+                .setTopicId(validateOnly ? Uuid.ZERO_UUID : topicIds.toUuid(topic.getId()))
+                .setErrorMessage(null)
+                .setNumPartitions(topic.getPartitionsCount())
+                .setReplicationFactor((short) topic.getReplicationFactor())
+                .setConfigs(configs);
+    }
+
+    CompletionStage<DeleteTopicsResponseData> deleteTopics(DeleteTopicsRequestData data, KafkaRequest request) {
+        List<DeleteTopicState> topics = Stream.concat(
+                        data.topics().stream(),
+                        data.topicNames().stream().map(name -> new DeleteTopicState().setName(name)))
+                .distinct()
+                .toList();
+        return new EntryRunner(request, data.timeoutMs())
+                .run(
+                        topics,
+                        (topic, context) -> delete(topic, context).thenApply(name -> deleted(topic, EntryError.NONE)
+                                .setName(name)),
+                        (topic, error) -> deleted(
+                                topic,
+                                topic.name() == null
+                                        ? error.mapping(ApiError.UnknownTopic.class, Errors.UNKNOWN_TOPIC_ID)
+                                        : error))
+                .thenApply(results -> new DeleteTopicsResponseData()
+                        .setResponses(new DeletableTopicResultCollection(results.iterator())));
+    }
+
+    /** Returns the name of the deleted topic. */
+    private CompletionStage<String> delete(DeleteTopicState topic, RequestContext context) {
+        String name = topic.name();
+        if ((name == null) == topic.topicId().equals(Uuid.ZERO_UUID)) {
+            throw new Refusal(Errors.INVALID_REQUEST, "Give either the name or the id of a topic.");
+        } else if (name != null) {
+            return apis.admin()
+                    .deleteTopic(DeleteTopicRequest.newBuilder().setName(name).build(), context)
+                    .thenApply(done -> name);
+        }
+        long id = topicIds.toTopicId(topic.topicId())
+                .orElseThrow(() -> new Refusal(Errors.UNKNOWN_TOPIC_ID, "The topic id belongs to another cluster."));
+        return apis.admin().deleteTopic(id, context);
+    }
+
+    private static DeletableTopicResult deleted(DeleteTopicState topic, EntryError error) {
+        return new DeletableTopicResult()
+                .setName(topic.name())
+                .setTopicId(topic.topicId())
+                .setErrorCode(error.code())
+                .setErrorMessage(error.message());
+    }
+
+    CompletionStage<CreatePartitionsResponseData> createPartitions(
+            CreatePartitionsRequestData data, KafkaRequest request) {
+        Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatePartitionsTopic::name);
+        return new EntryRunner(request, data.timeoutMs())
+                .change(
+                        data.topics(),
+                        (topic, context) -> {
+                            requireUnique(topic.name(), duplicates);
+                            return apis.cluster()
+                                    .getMetadata(
+                                            GetMetadataRequest.newBuilder()
+                                                    .addTopics(topic.name())
+                                                    .build(),
+                                            context)
+                                    .thenCompose(known -> apis.admin()
+                                            .alterTopic(
+                                                    expansion(topic, known.getTopics(0)),
+                                                    data.validateOnly(),
+                                                    context));
+                        },
+                        (topic, error) -> new CreatePartitionsTopicResult()
+                                .setName(topic.name())
+                                .setErrorCode(error.code())
+                                .setErrorMessage(error.message()))
+                .thenApply(results -> new CreatePartitionsResponseData().setResults(results));
+    }
+
+    private static AlterTopicRequest expansion(CreatePartitionsTopic topic, Topic current) {
+        // The API accepts the current count, but Kafka's clients expect an error.
+        if (topic.count() <= current.getPartitionsCount()) {
+            throw new Refusal(
+                    Errors.INVALID_PARTITIONS,
+                    "The topic already has " + current.getPartitionsCount()
+                            + " partitions. The new total must be higher, but is " + topic.count() + ".");
+        }
+        AlterTopicRequest.Builder expansion = AlterTopicRequest.newBuilder()
+                .setName(topic.name())
+                .setPartitions(topic.count())
+                .setLeaderWaitMillis(LEADER_WAIT_MILLIS);
+        if (topic.assignments() != null) {
+            topic.assignments()
+                    .forEach(replicas -> expansion.addAssignmentBuilder().addAllBrokers(replicas.brokerIds()));
+        }
+        return expansion.build();
+    }
+
+    CompletionStage<DeleteRecordsResponseData> deleteRecords(DeleteRecordsRequestData data, KafkaRequest request) {
+        List<DeleteRecordsRequest> deletions = data.topics().stream()
+                .flatMap(topic -> topic.partitions().stream().map(one -> DeleteRecordsRequest.newBuilder()
+                        .setTopic(topic.name())
+                        .setPartition(one.partitionIndex())
+                        .setBeforeOffset(one.offset())
+                        .build()))
+                .toList();
+        return new EntryRunner(request, data.timeoutMs())
+                .run(
+                        deletions,
+                        (deletion, context) -> apis.admin()
+                                .deleteRecords(deletion, context)
+                                .thenApply(done -> truncated(deletion, done.getLogStartOffset(), EntryError.NONE)),
+                        (deletion, error) -> truncated(deletion, -1, error))
+                .thenApply(
+                        results -> PartitionEntry.byTopic(results, (name, partitions) -> new DeleteRecordsTopicResult()
+                                .setName(name)
+                                .setPartitions(new DeleteRecordsPartitionResultCollection(partitions.iterator()))))
+                .thenApply(topics -> new DeleteRecordsResponseData()
+                        .setTopics(new DeleteRecordsTopicResultCollection(topics.iterator())));
+    }
+
+    private static Map.Entry<String, DeleteRecordsPartitionResult> truncated(
+            DeleteRecordsRequest deletion, long logStartOffset, EntryError error) {
+        return Map.entry(
+                deletion.getTopic(),
+                new DeleteRecordsPartitionResult()
+                        .setPartitionIndex(deletion.getPartition())
+                        .setLowWatermark(logStartOffset)
+                        .setErrorCode(error.code()));
+    }
+
+    private static void requireUnique(String topic, Set<String> duplicates) {
+        if (duplicates.contains(topic)) {
+            throw new Refusal(Errors.INVALID_REQUEST, "The request lists this topic more than once.");
+        }
+    }
+}
