@@ -3,12 +3,16 @@ package io.millrace.partition.sim;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
 import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.SplittableRandom;
 
 /**
  * Simplified record batches whose records are plain numbers, each unique within a simulation. Only the batch header
- * follows the real format, because the code under test reads nothing else.
+ * follows the real format, because the code under test reads nothing else. Only {@link #keyed} builds real
+ * batches, for the cleaner.
  */
 final class Batches {
     private static final int LAST_OFFSET_DELTA = 23;
@@ -17,6 +21,7 @@ final class Batches {
     private static final int BASE_SEQUENCE = 53;
     private static final int RECORD_COUNT = 57;
     private static final int PRODUCERS = 7;
+    private static final int KEYS = 24;
 
     /** The maximum payload size of an entry. */
     static final int ENTRY_BYTES_MAX = 200;
@@ -44,10 +49,32 @@ final class Batches {
         return Payload.wrap(bytes.array());
     }
 
+    /**
+     * Returns a real batch of an idempotent producer. The values are in the timestamps, because every fourth record is a
+     * tombstone. Low keys are more frequent than high ones.
+     */
+    static Payload keyed(long first, int records, SplittableRandom random) {
+        RecordBatchBuilder builder =
+                new RecordBatchBuilder(ENTRY_BYTES_MAX).producer(first % PRODUCERS, (short) 0, (int) first);
+        for (long value = first; value < first + records; value++) {
+            Bytes key = Bytes.utf8("k" + random.nextInt(1 + random.nextInt(KEYS)));
+            builder.tryAppend(value, key, random.nextInt(4) == 0 ? null : Bytes.utf8("v" + value), List.of());
+        }
+        Bytes batch = builder.build();
+        return Payload.wrap(batch.unsafeArray(), batch.unsafeOffset(), batch.size());
+    }
+
+    static Iterable<RecordBatch> in(Payload batches) {
+        return RecordBatches.iterate(Bytes.wrap(batches.array(), batches.arrayOffset(), batches.sizeBytes()));
+    }
+
     static void forEachRecord(Payload batches, RecordConsumer consumer) {
         ByteBuffer bytes = ByteBuffer.wrap(batches.array(), batches.arrayOffset(), batches.sizeBytes());
-        Bytes range = Bytes.wrap(batches.array(), batches.arrayOffset(), batches.sizeBytes());
-        for (RecordBatch batch : RecordBatches.iterate(range)) {
+        for (RecordBatch batch : in(batches)) {
+            if (batch.crc() != 0) { // Simplified batches have no checksum.
+                batch.records().forEach(record -> consumer.accept(record.offset(), record.timestampMillis()));
+                continue;
+            }
             int at = batches.arrayOffset() + batch.position() + RecordBatch.HEADER_SIZE;
             for (int i = 0; i < batch.recordCount(); i++) {
                 consumer.accept(batch.baseOffset() + i, bytes.getLong(at + i * Long.BYTES));

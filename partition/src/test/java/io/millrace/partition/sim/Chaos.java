@@ -264,9 +264,8 @@ final class Chaos extends FaultInjector {
         if (running.isEmpty()) {
             return false;
         }
-        anyOf(random.nextBoolean() || leaders().isEmpty() ? running : leaders())
-                .partition()
-                .truncatePrefix();
+        Shell shell = anyOf(random.nextBoolean() || leaders().isEmpty() ? running : leaders());
+        shell.cleaner().ifPresentOrElse(SimulatedCleaner::deleteRecords, shell.partition()::truncatePrefix);
         return true;
     }
 }

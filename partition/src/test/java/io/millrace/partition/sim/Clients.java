@@ -1,5 +1,6 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -59,14 +60,16 @@ final class Clients {
             int records = uniformSize ? 1 : 1 + random.nextInt(3);
             int paddingBytes = uniformSize ? 0 : random.nextInt(32);
             long first = world.history.append(records);
-            leader.partition()
-                    .produce(new SimulatedPartition.Produce(first, records, Batches.of(first, records, paddingBytes)));
+            Payload batch = world.behavior.compacts()
+                    ? Batches.keyed(first, records, random)
+                    : Batches.of(first, records, paddingBytes);
+            leader.partition().produce(new SimulatedPartition.Produce(first, records, batch));
         }
     }
 
     private void fetch() {
         Shell leader = randomLeader();
-        if (leader != null) {
+        if (leader != null && !world.behavior.compacts()) { // CompactionChecks reads a compacted partition.
             leader.partition().fetch();
         }
     }

@@ -68,6 +68,9 @@ enum Fault {
     SNAPSHOT_CONTINUED,
     SNAPSHOT_INSTALLED,
     COMPACTED_LOG_RECEIVED,
+    LOG_CLEANED,
+    /** A cleaning round ended early because of a crash, a disk error or a snapshot. */
+    CLEANING_ABANDONED,
     MEMBERSHIP_CHANGED,
     LEADERSHIP_TRANSFERRED,
     /**

@@ -1,10 +1,12 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import java.nio.ByteBuffer;
+import java.util.Optional;
 
 /** The real partition state machine, combined with a hash of all applied payloads. */
 final class PartitionState implements ObservableStateMachine {
@@ -40,6 +42,14 @@ final class PartitionState implements ObservableStateMachine {
         appliedIndex = bytes.getLong();
         payloads = bytes.getLong();
         producers.restore(snapshot.slice(2 * Long.BYTES, snapshot.sizeBytes() - 2 * Long.BYTES));
+    }
+
+    /** Returns the producer state in a result of {@link #snapshot}. */
+    static ProducerState producersIn(Payload snapshot) {
+        return ProducerState.fromBytes(
+                snapshot.slice(2 * Long.BYTES, snapshot.sizeBytes() - 2 * Long.BYTES)
+                        .toByteArray(),
+                Optional.empty());
     }
 
     @Override

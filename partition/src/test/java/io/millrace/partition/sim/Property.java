@@ -28,6 +28,11 @@ public enum Property {
      * position.
      */
     SNAPSHOT_INTEGRITY,
+    /**
+     * A consumer of any replica of a compacted partition builds the same state as one that reads every committed
+     * record. No key is lost or outdated, and no deleted key returns.
+     */
+    COMPACTION_PRESERVES_STATE,
     /** Each append and read appears to take effect atomically between its request and its response. */
     LINEARIZABLE,
     /**

@@ -450,6 +450,9 @@ final class SafetyChecks {
         recordAcknowledged(by.id(), by.core().term(), entry.index());
         if (entry.type() == EntryType.DATA) {
             world.history.committed(entry.index(), entry.payload());
+            if (world.behavior.compacts()) {
+                world.compaction.committed(entry);
+            }
         }
         offsetAfter.add(world.history.end());
         if (entry.type() == EntryType.CONFIGURATION) {
@@ -515,6 +518,9 @@ final class SafetyChecks {
         ObservableStateMachine restored = world.stateMachines.get();
         restored.restore(snapshot.state());
         applied(node, restored);
+        if (world.behavior.compacts()) {
+            world.compaction.checkDuplicatesAreDetected(node, snapshot);
+        }
     }
 
     /** Checks a snapshot before it replaces a member's log. */

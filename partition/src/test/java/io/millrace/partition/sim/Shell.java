@@ -69,6 +69,7 @@ final class Shell implements SimulatedLogWriter.Listener {
     private final SimulatedReplicaLog log;
     private final SnapshotSender snapshots;
     private final SimulatedPartition partition;
+    private final Optional<SimulatedCleaner> cleaner;
     /**
      * The log as the core sees it, from index 1. Includes entries that are not durable and entries replaced by a
      * snapshot.
@@ -91,6 +92,12 @@ final class Shell implements SimulatedLogWriter.Listener {
     private @Nullable Output persisted;
     private long timerMillis = NO_TIMER;
     private long timersArmed;
+
+    /** The index up to which the log's files have the entries of {@link #view}. */
+    private long writtenIndex;
+
+    private long committedIndex;
+
     private long journalMicrosMax = 4_000;
     private Set<NodeId> watched = Set.of();
     private Set<NodeId> awaited = Set.of();
@@ -140,6 +147,10 @@ final class Shell implements SimulatedLogWriter.Listener {
                         opened.lastPosition().index()),
                 new Random(random.nextLong()),
                 member.clock.nowMillis());
+        this.writtenIndex = opened.lastPosition().index();
+        this.cleaner = world.behavior.compacts()
+                ? Optional.of(new SimulatedCleaner(this, world, opened, random.split()))
+                : Optional.empty();
     }
 
     void startUp() {
@@ -148,6 +159,7 @@ final class Shell implements SimulatedLogWriter.Listener {
         if (!world.target().isEmpty()) {
             deliver(new Input.TargetVoters(world.target()));
         }
+        cleaner.ifPresent(SimulatedCleaner::start);
     }
 
     // Inputs
@@ -346,6 +358,7 @@ final class Shell implements SimulatedLogWriter.Listener {
     private void onDurable(Input.Durable durable) {
         if (durable.logEpoch() == core.logEpoch()) {
             boolean wasBehind = log.isBehind();
+            writtenIndex = durable.position().index();
             log.onFlushed(durable.position().index());
             if (wasBehind && !log.isBehind()) {
                 partition.enqueue(new RaftEvent.CaughtUp());
@@ -426,6 +439,7 @@ final class Shell implements SimulatedLogWriter.Listener {
         });
         output.committed().ifPresent(index -> {
             world.checks.committed(this, index);
+            committedIndex = index;
             partition.enqueue(new RaftEvent.Committed(index, core.hasAllCommittedEntries()));
         });
         output.reads().forEach(read -> partition.enqueue(new RaftEvent.ReadIndexResult(read.readId(), read.outcome())));
@@ -467,6 +481,7 @@ final class Shell implements SimulatedLogWriter.Listener {
         truncateFrom.ifPresent(index -> {
             world.checks.truncated(member.id, index);
             view.subList((int) index - 1, view.size()).clear();
+            writtenIndex = Math.min(writtenIndex, index - 1);
             log.onTruncated(index);
             partition.enqueue(new RaftEvent.Truncated(index));
         });
@@ -482,6 +497,7 @@ final class Shell implements SimulatedLogWriter.Listener {
         world.checks.installs(member.id, snapshot);
         view.clear();
         view.addAll(world.checks.committedUpTo(snapshot.position().index()));
+        writtenIndex = 0;
         log.onSnapshotInstalled(snapshot);
         writer.reset(snapshot, core.logEpoch());
         partition.enqueue(new RaftEvent.SnapshotInstalled(snapshot));
@@ -678,6 +694,15 @@ final class Shell implements SimulatedLogWriter.Listener {
 
     SimulatedPartition partition() {
         return partition;
+    }
+
+    Optional<SimulatedCleaner> cleaner() {
+        return cleaner;
+    }
+
+    /** Returns the index up to which the entries in the log's files are known to be committed. */
+    long stableIndex() {
+        return Math.min(committedIndex, writtenIndex);
     }
 
     Entry entryAt(long index) {

@@ -138,6 +138,21 @@ class ShellBehavior {
         return true;
     }
 
+    /** Returns whether the partition is compacted. Its records then have keys, and each member runs a cleaner. */
+    boolean compacts() {
+        return false;
+    }
+
+    /** Returns the index up to which the cleaner reads entries. */
+    long cleanUpTo(long stableIndex, long lastIndex) {
+        return stableIndex;
+    }
+
+    /** Returns whether the prefix is truncated without waiting for the compacted log that replaces it. */
+    boolean truncatesBeforeCleaning() {
+        return false;
+    }
+
     /** Returns the offset of the first record that a new leader appends. */
     long firstOffset(long logEndOffset, long highWatermark) {
         return logEndOffset;

@@ -102,6 +102,7 @@ final class SimulatedCluster {
                             && isRecovered(world.group())
                             && world.checks.areEqual(world.group()));
             awaitTarget();
+            world.shells().forEach(shell -> shell.cleaner().ifPresent(SimulatedCleaner::checkNow));
             readAtEveryMember();
             loseLeaderWhileQuiesced();
         });

@@ -30,6 +30,7 @@ final class World {
     final LeaderChecks leaderChecks;
     final FailureDetector failureDetector;
     final History history;
+    final CompactionChecks compaction = new CompactionChecks(this);
     final Supplier<ObservableStateMachine> stateMachines;
     final TreeMap<NodeId, SimulatedMember> members = new TreeMap<>();
     FaultProfile faults;

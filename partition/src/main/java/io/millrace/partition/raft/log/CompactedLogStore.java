@@ -99,7 +99,8 @@ public final class CompactedLogStore {
     /** Creates a temporary file for a new compacted log. The caller must close it. */
     public synchronized PendingFile createPending() throws IOException {
         checkOpen();
-        String name = SegmentHeader.digits(PENDING_NUMBERS.incrementAndGet()) + PENDING_SUFFIX;
+        // The prefix makes the sort order independent of the number, which keeps simulations deterministic.
+        String name = "pending-" + SegmentHeader.digits(PENDING_NUMBERS.incrementAndGet()) + PENDING_SUFFIX;
         return new PendingFile(name, storage.create(name), generation);
     }
 
