@@ -179,6 +179,7 @@ millrace {
   broker-id = $id
   data-dir = $(quoted "$(broker_dir "$id")/data")
   log-file = $(quoted "$(log_file "$id")")
+  auto-create-topics = on
   cluster {
     name = "quickstart"
     host = "127.0.0.1"

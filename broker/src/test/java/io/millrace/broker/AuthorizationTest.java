@@ -70,6 +70,7 @@ class AuthorizationTest {
             entry("CreateTopic", "{'name':'$T','partitions':1,'replicationFactor':1}"),
             entry("AlterTopic", "{'name':'$T','partitions':2,'settings':{'retention.ms':'3600000'}}"),
             entry("DeleteTopic", "{'name':'$T'}"),
+            entry("DeleteRecords", "{'topic':'$T','partition':0,'beforeOffset':0}"),
             entry("GetMetadata", "{'topics':['$T']}"),
             entry("DescribeTopic", "{'name':'$T'}"),
             entry("TransferLeader", "{'topic':'$T','brokerId':9}"),

@@ -365,7 +365,7 @@ class BadInputTest extends SingleBrokerTestBase {
             assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_TOPIC_NAME);
             assertThat(error.data()).containsEntry("topic", ClientText.escape(name));
         }
-        for (int partitions : new int[] {0, -1, 1_000_000}) {
+        for (int partitions : new int[] {0, -2, 1_000_000}) {
             GrpcError error = failure(() -> create("t", partitions, 1));
             assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
             assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_PARTITIONS);
@@ -377,7 +377,7 @@ class BadInputTest extends SingleBrokerTestBase {
                         ErrorReason.INVALID_REPLICATION_FACTOR,
                         Map.of("replication_factor", "2", "brokers", "1"),
                         false));
-        assertThat(failure(() -> create("t", 1, -1)).code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+        assertThat(failure(() -> create("t", 1, -2)).code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
         assertThat(failure(() -> create(existing, 1, 1)))
                 .isEqualTo(new GrpcError(
                         Status.Code.ALREADY_EXISTS,

@@ -184,6 +184,10 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(postAction("alter-topic", "{\"name\": \"by-http\", \"partitions\": 1}")
                         .statusCode())
                 .isEqualTo(400);
+        messages.produce(records("by-http", 1, value("a"), value("b")));
+        HttpResponse<String> trimmed =
+                postAction("delete-records", "{\"topic\": \"by-http\", \"partition\": 1, \"beforeOffset\": -1}");
+        assertThat(json(trimmed).path("logStartOffset").asLong()).isEqualTo(2);
         assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode())
                 .isEqualTo(200);
         assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode())

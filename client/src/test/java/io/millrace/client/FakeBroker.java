@@ -365,7 +365,10 @@ public final class FakeBroker {
                             null,
                             Map.of("topic", request.getName()));
                 }
-                cluster.createTopic(request.getName(), request.getPartitions(), request.getSettingsMap());
+                cluster.createTopic(
+                        request.getName(),
+                        request.getPartitions() == -1 ? 1 : request.getPartitions(),
+                        request.getSettingsMap());
                 cluster.created.add(request);
                 return CreateTopicResponse.newBuilder()
                         .setTopic(cluster.describe(request.getName()))

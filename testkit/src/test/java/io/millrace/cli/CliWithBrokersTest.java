@@ -105,6 +105,27 @@ class CliWithBrokersTest {
     }
 
     @Test
+    void trimDeletesTheOldestRecords() throws Exception {
+        cli("topic create trimmed -p -1 -r -1");
+        assertThat(client.admin().describeTopic("trimmed").replicationFactor()).isEqualTo(3);
+        cli("topic alter trimmed -p 2");
+        produce("trimmed -p 0", "a\nb\nc\n");
+        produce("trimmed -p 1", "d\n");
+
+        assertThat(cli("topic trim trimmed -p 0 --before-offset 2").out()).isEqualTo("trimmed-0 starts at offset 2\n");
+        assertThat(cli("consume trimmed --from-beginning --until-end").out().lines())
+                .containsExactlyInAnyOrder("c", "d");
+        assertThat(cliJson("topic trim trimmed --before-time 2001-01-01T00:00:00Z --json")
+                        .findValuesAsText("logStartOffset"))
+                .containsExactly("2", "0");
+        assertThat(cli("topic trim trimmed -p 1 --before-time 2999-01-01T00:00:00Z")
+                        .out())
+                .isEqualTo("trimmed-1 starts at offset 1\n");
+        assertThat(cliJson("topic trim trimmed --all --json").findValuesAsText("logStartOffset"))
+                .containsExactly("3", "1");
+    }
+
+    @Test
     void recreatedTopicHasADifferentUuid() {
         UUID first = client.admin().createTopic("reborn", 1, 1).uuid();
         client.admin().deleteTopic("reborn");

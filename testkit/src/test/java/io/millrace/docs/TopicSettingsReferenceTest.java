@@ -30,6 +30,8 @@ class TopicSettingsReferenceTest {
         assertThat(rows().stream().map(row -> row.group(1)))
                 .as("the table in %s, which is edited by hand", PAGE)
                 .containsExactlyInAnyOrderElementsOf(TopicSetting.effectiveKeys());
+        String page = ReferencePage.read(PAGE);
+        assertThat(TopicSetting.values()).allSatisfy(setting -> assertThat(page).contains("`" + setting.key() + "`"));
     }
 
     @Test

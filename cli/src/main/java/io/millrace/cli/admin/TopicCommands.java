@@ -1,6 +1,7 @@
 package io.millrace.cli.admin;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.records.TrimCommand;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Json;
@@ -38,10 +39,13 @@ import picocli.CommandLine.Spec;
         name = "topic",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Create, list, describe, alter, reassign and delete topics.")
+        description = "Create, list, describe, alter, reassign, trim and delete topics.")
 public final class TopicCommands implements Runnable {
     /** The table placeholder for an unknown value. */
     private static final String UNKNOWN = "-";
+
+    /** The partition count or replication factor that selects the cluster's default. */
+    private static final int USE_DEFAULT = -1;
 
     /** Most topics have all their leaders within this time. After it, the command starts reporting progress. */
     private static final Duration LEADER_WAIT = Duration.ofSeconds(2);
@@ -50,23 +54,34 @@ public final class TopicCommands implements Runnable {
     private static final String SETTINGS_HELP =
             """
 
-            SETTING                         DEFAULT   MEANING
-            flush.policy                    commit*   When to fsync: commit, interval or os
-            flush.interval.ms               1000*     Time between fsyncs, with interval
-            retention.ms                    broker's  Age limit of records; -1 is none
-            retention.bytes                 broker's  Size limit per replica; -1 is none
-            max.message.bytes               broker's  Maximum size of a record
-            min.insync.replicas             1         In-sync replicas needed for writes
-            message.timestamp.after.max.ms  3600000   How far ahead a timestamp may be
-            compression.types               all       Allowed codecs, comma-separated:
-                                                      none, gzip, snappy, lz4, zstd
-            compression.type                none*     Codec for batches built by the broker
-            compression.threshold.bytes     1024*     Minimum batch size for that codec
-            deduplication.window.ms         off*      Skip a record whose key and value
-                                                      were already written within this time
-            deduplication.window.records    off*      The same, within this many records
-
-            * The broker configuration can change this default for new topics.""";
+            SETTING                          DEFAULT   MEANING
+            cleanup.policy                   delete    delete, compact, or compact,delete
+            retention.ms                     broker's  Age limit of records; -1 is none
+            retention.bytes                  broker's  Size limit per replica; -1 is none
+            segment.bytes                    broker's  Size limit of a segment
+            segment.ms                       7 days    Age limit of the active segment
+            delete.retention.ms              1 day     How long tombstones are kept
+            min.compaction.lag.ms            0         Minimum age for compaction
+            max.compaction.lag.ms            none      Age that forces compaction
+            min.cleanable.dirty.ratio        0.5       Share that starts compaction
+            flush.policy                     commit*   When to fsync: commit, interval, os
+            flush.interval.ms                1000*     Time between fsyncs, with interval
+            min.insync.replicas              1         In-sync replicas needed for writes
+            max.message.bytes                broker's  Maximum size of a record
+            max.decompressed.message.bytes   none      The same; the lower one applies
+            message.timestamp.type                     CreateTime (default), LogAppendTime
+            message.timestamp.after.max.ms   3600000   How far ahead a timestamp may be
+            message.timestamp.before.max.ms  none      How far behind a timestamp may be
+            message.timestamp.difference.max.ms        The default of both limits
+            compression.types                all       Allowed codecs, comma-separated:
+                                                       none, gzip, snappy, lz4, zstd
+            compression.type                 none*     Codec of batches built by a broker
+            compression.threshold.bytes      1024*     Minimum batch size for that codec
+            deduplication.window.ms          off*      Skip a record whose key and value
+                                                       were written within this time
+            deduplication.window.records     off*      The same, within this many records
+            * The broker configuration can change this default for new topics.
+            Kafka's other settings are accepted only if they are harmless to ignore.""";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -80,6 +95,7 @@ public final class TopicCommands implements Runnable {
                 .addSubcommand(new Alter(console))
                 .addSubcommand(new TransferLeader(console))
                 .addSubcommand(new ReassignCommand(console))
+                .addSubcommand(new TrimCommand(console))
                 .addSubcommand(new Delete(console));
     }
 
@@ -87,7 +103,7 @@ public final class TopicCommands implements Runnable {
     public void run() {
         throw new ParameterException(
                 spec.commandLine(),
-                "missing command: create, list, describe, alter, reassign, transfer-leader or delete");
+                "missing command: create, list, describe, alter, reassign, transfer-leader, trim or delete");
     }
 
     @Command(name = "create", mixinStandardHelpOptions = true, description = "Create a topic.", footer = SETTINGS_HELP)
@@ -103,14 +119,14 @@ public final class TopicCommands implements Runnable {
                 names = {"-p", "--partitions"},
                 paramLabel = "N",
                 description = "Number of partitions. Records are ordered within a partition."
-                        + " Default: 1, or the number given with --assign.")
+                        + " Default (also -1): the number given with --assign, or the broker's default-partitions.")
         private @Nullable Integer partitions;
 
         @Option(
                 names = {"-r", "--replication-factor"},
                 paramLabel = "N",
                 description =
-                        "Number of replicas per partition. Default: 3, or the number of brokers if there are fewer.")
+                        "Number of replicas per partition. Default (also -1): 3, or the number of brokers if there are fewer.")
         private @Nullable Integer replicationFactor;
 
         @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = ReplicaAssignmentParser.DESCRIPTION)
@@ -134,8 +150,9 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void validate() {
-            if (replicationFactor != null && replicationFactor < 1) {
-                throw usageError("--replication-factor is " + replicationFactor + ", but must be at least 1");
+            if (replicationFactor != null && replicationFactor < 1 && replicationFactor != USE_DEFAULT) {
+                throw usageError("--replication-factor is " + replicationFactor
+                        + ", but must be at least 1, or -1 for the default");
             }
             if (!assign.isEmpty() && parseAssignment(this, assign).firstKey() != 0) {
                 throw usageError("--assign must start with partition 0");
@@ -147,7 +164,7 @@ public final class TopicCommands implements Runnable {
             List<List<Integer>> assignment =
                     List.copyOf(parseAssignment(this, assign).values());
             int replicaCount = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
-            int count = partitions != null ? partitions : Math.max(1, assignment.size());
+            int count = partitions != null ? partitions : assignment.isEmpty() ? USE_DEFAULT : assignment.size();
             try {
                 NewTopic newTopic = new NewTopic(topic, count, replicaCount, assignment, settings);
                 TopicDescription created =

@@ -27,6 +27,9 @@ public interface Admin {
     /** The replication factor that lets the cluster choose: 3, or the number of brokers if there are fewer. */
     int REPLICATION_FACTOR_DEFAULT = 0;
 
+    /** The offset that makes {@link #deleteRecords} delete all committed records. */
+    long HIGH_WATERMARK = -1;
+
     /**
      * Creates a topic and waits for its partitions to elect leaders. If the wait times out, the call still succeeds.
      *
@@ -142,6 +145,18 @@ public interface Admin {
      * @throws MillraceException UNKNOWN_TOPIC, or a common error
      */
     void deleteTopic(String name);
+
+    /**
+     * Deletes a partition's records before an offset. Offsets do not change, and disk space is freed later.
+     *
+     * @param topic the topic's name
+     * @param partition the partition number
+     * @param beforeOffset the first offset to keep, or {@link #HIGH_WATERMARK}
+     * @return the log start offset after the change, which never decreases
+     * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, OFFSET_OUT_OF_RANGE if the offset is above the high
+     *     watermark, POLICY_VIOLATION if the topic's cleanup.policy is only compact, NO_LEADER, or a common error
+     */
+    long deleteRecords(String topic, int partition, long beforeOffset);
 
     /**
      * Lists all topics.

@@ -7,7 +7,7 @@ import java.util.Map;
  * A topic to be created with {@link Admin#createTopic(NewTopic)}. Immutable.
  *
  * @param name the name of the topic
- * @param partitions the number of partitions; 0 takes it from the assignment
+ * @param partitions the number of partitions; 0 takes it from the assignment, and -1 selects the cluster's default
  * @param replicationFactor the number of replicas per partition; {@link Admin#REPLICATION_FACTOR_DEFAULT} (0) takes it
  *     from the assignment or uses the cluster's default
  * @param assignment the broker ids for each partition, with the preferred leader first; if empty, the cluster chooses

@@ -320,8 +320,8 @@ public final class TopicSettings {
     /** Returns the flush policy and the values that differ from the defaults, in the form that {@link #of} parses. */
     public NavigableMap<String, String> toMap() {
         TreeMap<String, String> all = new TreeMap<>();
-        for (TopicSetting setting : overrides.keySet()) {
-            if (!isDefault(setting)) {
+        for (TopicSetting setting : TopicSetting.values()) {
+            if (setting == COMPRESSION_TYPE ? plainRecordCodec() != Compression.NONE : !isDefault(setting)) {
                 all.put(setting.key(), text(setting));
             }
         }

@@ -19,6 +19,12 @@ class TopicDefaultsTest {
     }
 
     @Test
+    void defaultsThatConflictWithKafkaSettingsAreNotApplied() {
+        assertThat(created(Map.of("cleanup.policy", "compact")).deduplication()).isEmpty();
+        assertThat(created(Map.of("flush.messages", "1")).toMap()).containsEntry("flush.policy", "commit");
+    }
+
+    @Test
     void unconfiguredBrokerAddsNothing() {
         assertThat(new TopicDefaults(0, PlainRecordCompression.DEFAULT, false).applyTo(Map.of()))
                 .isEmpty();

@@ -13,6 +13,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class TopicSettingsTest {
     @Test
@@ -100,7 +101,7 @@ class TopicSettingsTest {
     @Test
     void invalidAlterationIsRejected() {
         assertThatThrownBy(() -> TopicSettings.altered(Map.of(), Map.of(), List.of("retention")))
-                .hasMessageContaining("unknown topic setting retention; valid settings are flush.policy");
+                .hasMessageContaining("unknown topic setting retention; valid settings are cleanup.policy");
         assertThatThrownBy(() -> TopicSettings.altered(Map.of(), Map.of("retention.ms", "5"), List.of("retention.ms")))
                 .hasMessageContaining("both set and reset");
         assertThatThrownBy(() -> TopicSettings.altered(Map.of(), Map.of("flush.interval.ms", "5"), List.of()))
@@ -130,6 +131,58 @@ class TopicSettingsTest {
     }
 
     @ParameterizedTest
+    @ValueSource(
+            strings = {
+                // Kafka Streams: repartition topics, and the changelogs of plain, windowed and versioned stores
+                "cleanup.policy=delete segment.bytes=52428800 retention.ms=-1 message.timestamp.type=CreateTime",
+                "cleanup.policy=compact message.timestamp.type=CreateTime",
+                "cleanup.policy=compact,delete retention.ms=9223372036854775807",
+                "cleanup.policy=compact min.compaction.lag.ms=86400000",
+                // Older Streams versions
+                "segment.index.bytes=52428800 segment.ms=600000 message.timestamp.difference.max.ms=9223372036854775807",
+                // kafka-reassign-partitions and MirrorMaker
+                "leader.replication.throttled.replicas=0:1,1:2 follower.replication.throttled.replicas=*",
+                "compression.type=producer compression.types=lz4 unclean.leader.election.enable=false preallocate=true",
+                "retention.ms=0 flush.messages=1 message.format.version=3.0-IV1 message.downconversion.enable=true"
+            })
+    void settingsOfKafkaToolsAreAcceptedAndTheirDescriptionCanBeWrittenBack(String given) {
+        TopicSettings settings = TopicSettings.of(parsed(given));
+        List<TopicSettings.Description> described = settings.describe(Map.of());
+        assertThat(described.stream()
+                        .filter(TopicSettings.Description::isOverridden)
+                        .map(one -> one.setting().key()))
+                .containsExactlyInAnyOrderElementsOf(parsed(given).keySet());
+        assertThat(TopicSettings.of(valuesOf(described))).isEqualTo(settings);
+    }
+
+    @Test
+    void descriptionUsesKafkasValues() {
+        TopicSettings settings =
+                TopicSettings.of(Map.of("cleanup.policy", " delete , compact", "compression.type", "none"));
+        assertThat(settings.isCompacted() && settings.hasRetention()).isTrue();
+        assertThat(valuesOf(settings.describe(Map.of(
+                        TopicSetting.RETENTION_MS, TopicSettings.NO_LIMIT, TopicSetting.SEGMENT_BYTES, 1L << 20))))
+                .containsEntry("cleanup.policy", "compact,delete")
+                .containsEntry("compression.type", "uncompressed")
+                .containsEntry("retention.ms", "-1")
+                .containsEntry("segment.bytes", "1048576")
+                .containsEntry("max.compaction.lag.ms", "9223372036854775807");
+    }
+
+    @Test
+    void timestampDifferenceIsTheDefaultOfBothLimits() {
+        TopicSettings settings =
+                TopicSettings.of(parsed("message.timestamp.difference.max.ms=5 message.timestamp.after.max.ms=7"));
+        assertThat(settings.timestampBehindMillisMax()).isEqualTo(5);
+        assertThat(settings.timestampAheadMillisMax()).isEqualTo(7);
+    }
+
+    private static Map<String, String> valuesOf(List<TopicSettings.Description> described) {
+        return described.stream()
+                .collect(Collectors.toMap(one -> one.setting().key(), TopicSettings.Description::value));
+    }
+
+    @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             value = {
@@ -143,14 +196,21 @@ class TopicSettingsTest {
                 "flush.policy=interval flush.interval.ms=3600001 | not 3600001",
                 "flush.policy=interval flush.interval.ms=99999999999999999999 | not 99999999999999999999",
                 "retention.ms=-2                  | not -2; use -1 or unlimited for no limit",
-                "retention.ms=0                   | retention.ms must be a number from 1 to 9007199254740992, not 0",
+                "cleanup.policy=archive           | list of delete and compact, not archive",
+                "cleanup.policy=compact deduplication.window.ms=5 | cannot be combined with content deduplication",
+                "min.compaction.lag.ms=6 max.compaction.lag.ms=5  | exceeds max.compaction.lag.ms of 5",
+                "min.cleanable.dirty.ratio=NaN    | a number from 0 to 1, not NaN",
+                "unclean.leader.election.enable=TRUE | unclean.leader.election.enable cannot be true: Raft",
+                "remote.storage.enable=true       | remote.storage.enable cannot be true: tiered storage",
+                "flush.policy=os flush.messages=1 | flush.messages cannot be honoured with flush.policy os",
+                "compression.types=lz4 compression.type=uncompressed | compression.types allows only lz4",
                 "retention.bytes=1G               | not 1G",
                 "deduplication.window.records=1000001 | "
                         + "deduplication.window.records must be a number from 1 to 1000000, not 1000001",
                 "compression.types=lz5            | subset of none,gzip,snappy,lz4,zstd, but is lz5",
                 "compression.types=lz4,           | but is lz4,",
                 "min.insync.replicas=0            | min.insync.replicas must be a number from 1 to 100, not 0",
-                "retention=5                      | unknown topic setting retention; valid settings are flush.policy"
+                "retention=5                      | unknown topic setting retention; valid settings are cleanup.policy"
             })
     void invalidSettingIsRejectedWithAReason(String settings, String reason) {
         assertThatThrownBy(() -> TopicSettings.of(parsed(settings)))

@@ -156,6 +156,7 @@ class PartitionRetentionTest {
         try (ReplicaGroup group = group(Retention.FOREVER, broker)) {
             LeaderObserved leader = leaderWithRecords(group);
             long last = group.status(broker).lastIndex();
+            long sizeBefore = group.status(broker).sizeBytes();
             group.stop(broker);
             FileStorage files = FileStorage.in(directory
                     .resolve("broker-" + broker)
@@ -170,7 +171,10 @@ class PartitionRetentionTest {
                 log.sync();
             }
             group.start(broker);
-            await(() -> assertThat(group.status(broker).logStartOffset()).isPositive());
+            await(() -> {
+                assertThat(group.status(broker).logStartOffset()).isEqualTo(RECORDS / 2);
+                assertThat(group.status(broker).sizeBytes()).isLessThan(sizeBefore - SEGMENT_BYTES);
+            });
         }
     }
 
@@ -201,7 +205,7 @@ class PartitionRetentionTest {
             await(() -> {
                 ref.tell(new PartitionCommand.DeleteRecordsBefore(leader.term(), RECORDS / 2, TIMESTAMP));
                 for (int broker : BROKERS) {
-                    assertThat(group.status(broker).logStartOffset()).isBetween(1L, RECORDS / 2L);
+                    assertThat(group.status(broker).logStartOffset()).isEqualTo(RECORDS / 2);
                 }
             });
         }

@@ -6,7 +6,6 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.produce.ContentHashes;
@@ -44,6 +43,7 @@ public final class ProduceValidator {
     /** The approximate heap size of one duplicate's entry in the response. */
     private static final long DUPLICATE_BYTES = 40;
 
+    private final TopicSettingsCache settingsCache = new TopicSettingsCache();
     private final TopicLookup topics;
     private final IntSupplier messageBytesMax;
     private final int requestBytesMax;
@@ -111,7 +111,7 @@ public final class ProduceValidator {
         if (request.getMode() == ProduceRequest.Mode.UNRECOGNIZED) {
             throw new ApiError.InvalidRequest("mode", "unknown mode " + request.getModeValue()).asException();
         }
-        TopicSettings settings = TopicSettings.of(topic.settings());
+        TopicSettings settings = settingsCache.of(topic);
         return switch (request.getPayloadCase()) {
             case RECORDS -> validateRecords(topic, settings, request);
             case RECORD_BATCHES -> validateBatches(topic, settings, request, repairTimestamps);
@@ -175,22 +175,29 @@ public final class ProduceValidator {
         RecordBatchBuilder builder = new RecordBatchBuilder(requestBytesMax);
         ValidationResults messages = new ValidationResults();
         int largest = messageBytesMax(settings);
+        RecordRules rules = new RecordRules(settings, now);
+        boolean usesLogAppendTime = settings.usesLogAppendTime();
         for (int i = 0; i < records.size(); i++) {
-            Optional<ApiError> timestampError = checkTimestamp(records.get(i).getTimestampMillis(), i, now, settings);
-            if (timestampError.isPresent()) {
-                messages.addInvalid(timestampError.get());
+            Record record = records.get(i);
+            long timestamp = record.getTimestampMillis() == 0 || usesLogAppendTime ? now : record.getTimestampMillis();
+            Optional<ApiError> problem = timestamp < 0
+                    ? Optional.of(new ApiError.InvalidRequest(
+                            TIMESTAMP_FIELD, timestamp + " in record " + i + " is negative"))
+                    : rules.check(record.hasKey(), timestamp);
+            if (problem.isPresent()) {
+                messages.addInvalid(problem.get());
             } else {
-                append(builder, records.get(i), i, now, largest, messages);
+                append(builder, record, i, timestamp, largest, messages);
             }
         }
-        return buildResult(
-                settings,
-                target,
-                request,
-                messages,
-                builder.sizeInBytes(),
-                () -> builder.build(
-                        settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression()));
+        return buildResult(settings, target, request, messages, builder.sizeInBytes(), () -> {
+            Bytes built =
+                    builder.build(settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression());
+            if (usesLogAppendTime) {
+                RecordBatches.iterate(built).forEach(batch -> batch.setLogAppendTime(now));
+            }
+            return built;
+        });
     }
 
     /** Returns the topic's record size limit, capped by the broker's. */
@@ -199,32 +206,13 @@ public final class ProduceValidator {
         return Math.min(brokerLimit, settings.messageBytesMax().orElse(brokerLimit));
     }
 
-    private static Optional<ApiError> checkTimestamp(
-            long timestampMillis, int index, long now, TopicSettings settings) {
-        return timestampMillis < 0
-                ? Optional.of(new ApiError.InvalidRequest(
-                        TIMESTAMP_FIELD, timestampMillis + " in record " + index + " is negative"))
-                : tooFarAhead(timestampMillis, now, settings);
-    }
-
-    /**
-     * Rejects timestamps too far in the future. Retention would keep such a record, and all later ones, until that
-     * timestamp expires (KIP-937).
-     */
-    private static Optional<ApiError> tooFarAhead(long timestampMillis, long now, TopicSettings settings) {
-        return timestampMillis - now > settings.timestampAheadMillisMax()
-                ? Optional.of(new ApiError.InvalidRequest(
-                        TIMESTAMP_FIELD,
-                        timestampMillis + " is more than " + settings.timestampAheadMillisMax()
-                                + " ms ahead of the cluster's time, " + now
-                                + "; check the producer's clock and that the unit is milliseconds,"
-                                + " or raise the topic's "
-                                + TopicSetting.MESSAGE_TIMESTAMP_AFTER_MAX_MS.key()))
-                : Optional.empty();
-    }
-
     private void append(
-            RecordBatchBuilder builder, Record record, int index, long now, int largest, ValidationResults messages) {
+            RecordBatchBuilder builder,
+            Record record,
+            int index,
+            long timestamp,
+            int largest,
+            ValidationResults messages) {
         Bytes key = record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null;
         Bytes value = record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null;
         List<Header> headers = record.getHeadersList().stream()
@@ -235,7 +223,6 @@ public final class ProduceValidator {
             messages.addInvalid(tooLarge.get());
             return;
         }
-        long timestamp = record.getTimestampMillis() == 0 ? now : record.getTimestampMillis();
         if (!builder.tryAppend(timestamp, key, value, headers)) {
             throw new ApiError.MessageTooLarge(
                             "the request up to record " + index,
@@ -285,6 +272,7 @@ public final class ProduceValidator {
         List<RecordBatch> valid = new ArrayList<>();
         long plainBytes = 0;
         long now = wallClockMillis.getAsLong();
+        RecordRules rules = new RecordRules(settings, now);
         int seen = 0;
         int decompressedBytesLeft = decompressedBytesMax;
         boolean idempotent = false;
@@ -305,7 +293,7 @@ public final class ProduceValidator {
                             : batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
                     problem = checkBatch(batch, sizes.largest(), settings)
-                            .or(() -> recordTooFarAhead(batch, now, settings));
+                            .or(() -> rules.check(batch, decompressedBytesMax));
                     plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.total() : 0;
                 } catch (CorruptRecordBatchException e) {
                     problem = Optional.of(corrupt(e));
@@ -316,8 +304,9 @@ public final class ProduceValidator {
                 if (problem.isPresent()) {
                     messages.addInvalid(problem.get());
                 } else {
-                    if (batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
-                        batch.setLogAppendTime(now); // otherwise retention would treat its records as expired
+                    // Retention would treat records without a timestamp as expired.
+                    if (settings.usesLogAppendTime() || batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
+                        batch.setLogAppendTime(now);
                     }
                     messages.addValid(batch.recordCount(), batch.maxTimestampMillis());
                     valid.add(batch);
@@ -363,20 +352,6 @@ public final class ProduceValidator {
             }
         }
         return Optional.empty();
-    }
-
-    private Optional<ApiError> recordTooFarAhead(RecordBatch batch, long now, TopicSettings settings) {
-        Optional<ApiError> batchError = tooFarAhead(batch.maxTimestampMillis(), now, settings);
-        if (batchError.isPresent()) {
-            RecordCursor records = batch.cursor(decompressedBytesMax);
-            for (int i = 0; records.next(); i++) {
-                Optional<ApiError> found = tooFarAhead(records.timestampMillis(), now, settings);
-                if (found.isPresent()) {
-                    return Optional.of(new ApiError.InvalidRecord(i, found.get()));
-                }
-            }
-        }
-        return batchError;
     }
 
     private static Optional<ApiError> tooLarge(int index, long sizeBytes, int limit) {

@@ -370,6 +370,35 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/delete-records:
+    post:
+      tags: [changes]
+      operationId: deleteRecords
+      summary: Delete a partition's records before an offset (AdminService.DeleteRecords)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic, partition, beforeOffset]
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                partition: {type: integer}
+                beforeOffset: {type: integer, format: int64, description: -1 selects the high watermark}
+            example: {topic: orders, partition: 0, beforeOffset: 1000}
+      responses:
+        "200":
+          description: The new log start offset
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                properties:
+                  logStartOffset: {type: string, description: A 64-bit integer}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/transfer-leader:
     post:
       tags: [changes]

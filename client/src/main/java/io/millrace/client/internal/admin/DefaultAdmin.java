@@ -34,6 +34,7 @@ import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeGroupRequest;
@@ -134,6 +135,17 @@ public final class DefaultAdmin implements Admin {
                 DeleteTopicRequest.newBuilder().setName(name).build();
         Futures.await(sendChange(AdminServiceGrpc.getDeleteTopicMethod(), request));
         caller.metadata().forget(name);
+    }
+
+    @Override
+    public long deleteRecords(String topic, int partition, long beforeOffset) {
+        DeleteRecordsRequest request = DeleteRecordsRequest.newBuilder()
+                .setTopic(topic)
+                .setPartition(partition)
+                .setBeforeOffset(beforeOffset)
+                .build();
+        return Futures.await(sendChange(AdminServiceGrpc.getDeleteRecordsMethod(), request, true))
+                .getLogStartOffset();
     }
 
     @Override
