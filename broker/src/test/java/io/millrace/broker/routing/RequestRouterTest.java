@@ -82,6 +82,27 @@ class RequestRouterTest {
     }
 
     @Test
+    void requestWithRequiredLeaderIsNeitherHeldNorForwarded() {
+        assertThat(awaitError(gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1))))
+                .isInstanceOf(ApiError.NoLeader.class);
+        lead(1, 1, first);
+        PartitionCall rejected = gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1));
+        PartitionCommand.GetOffsets sent = first.expectMessageClass(PartitionCommand.GetOffsets.class);
+        sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
+        assertThat(awaitError(rejected)).isInstanceOf(ApiError.NoLeader.class);
+        PartitionCall deposed = gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1));
+        first.expectMessageClass(PartitionCommand.GetOffsets.class);
+
+        lead(2, 2, second);
+
+        ApiError elsewhere = new ApiError.NoLeader("orders", 0, OptionalInt.of(2), Optional.of("host-2:9092"));
+        assertThat(awaitError(deposed)).isEqualTo(elsewhere);
+        assertThat(awaitError(gateway.send(TARGET, OFFSETS, TIMEOUT, OptionalInt.of(1))))
+                .isEqualTo(elsewhere);
+        second.expectNoMessage(Duration.ZERO);
+    }
+
+    @Test
     void requestsWaitForLeaderAndAreSentInOrder() {
         produce(1);
         produce(2);
