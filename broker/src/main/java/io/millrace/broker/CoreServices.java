@@ -7,6 +7,7 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.Member;
+import io.micrometer.core.instrument.Counter;
 import io.millrace.broker.cluster.CrashDetector;
 import io.millrace.broker.cluster.JoinWatchdog;
 import io.millrace.broker.cluster.ReplicationNetwork;
@@ -19,6 +20,7 @@ import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.runtime.CoordinatorManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
+import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.broker.replicas.LocalReplicaHost;
 import io.millrace.broker.replicas.ReplicaManager;
 import io.millrace.broker.routing.BrokerReachability;
@@ -40,8 +42,11 @@ import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.replica.api.LeaderObserved;
 import java.nio.file.Files;
 import java.time.Clock;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 
 /**
@@ -145,14 +150,20 @@ final class CoreServices {
 
     /** Returns the actor to which the local replicas report leader changes. */
     private ActorRef<LeaderObserved> startCoordinators() {
+        Map<Unreadable, Counter> unreadable = new EnumMap<>(Unreadable.class);
+        for (Unreadable reason : Unreadable.values()) {
+            unreadable.put(
+                    reason,
+                    resources
+                            .metrics()
+                            .unreadableCoordinatorRecords(reason.name().toLowerCase(Locale.ROOT)));
+        }
         CoordinatorSettings coordinatorSettings = new CoordinatorSettings(
                 shared.metadata(),
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
                 CoordinatorSettings.Limits.withCheckpointBytes(LocalReplicaHost.GROUPS_SEGMENT_BYTES),
-                (topic, reason) -> resources
-                        .metrics()
-                        .recordUnreadableCoordinatorRecord(topic, reason.name().toLowerCase(Locale.ROOT)));
+                reason -> Objects.requireNonNull(unreadable.get(reason)).increment());
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(

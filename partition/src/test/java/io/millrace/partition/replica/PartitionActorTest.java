@@ -99,6 +99,24 @@ class PartitionActorTest {
     }
 
     @Test
+    void pipelinedCoordinatorWriteIsRejectedIfItsPredecessorWas() {
+        try (ReplicaGroup group = group(7)) {
+            LeaderObserved leader = group.awaitLeader(0);
+            TestProbe<PartitionReply> replies = kit.createTestProbe();
+            for (long id = 1; id <= 5; id++) {
+                ref(leader)
+                        .tell(new PartitionCommand.ProduceInTerm(
+                                id == 3 ? leader.term() - 1 : leader.term(),
+                                id == 1 ? PartitionCommand.ProduceInTerm.NO_PREDECESSOR : id - 1,
+                                new PartitionCommand.Produce(
+                                        id, ReplicaGroup.batch("write " + id), 1, replies.getRef())));
+            }
+            replies.receiveSeveralMessages(5, ReplicaGroup.TIMEOUT);
+            assertThat(group.readAll(ref(leader))).containsExactly("write 1", "write 2");
+        }
+    }
+
+    @Test
     void replicaRejectsCoordinatorRequests() {
         try (ReplicaGroup group = group(7)) {
             LeaderObserved leader = group.awaitLeader(0);

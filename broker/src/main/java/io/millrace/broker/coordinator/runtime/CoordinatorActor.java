@@ -224,7 +224,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     }
 
     private void report(Loading load, CoordinatorLog.Problem problem) {
-        settings.onUnreadable().accept(type.topic(), problem.reason());
+        settings.onUnreadable().accept(problem.reason());
         if (++load.problems > LOGGED_PROBLEMS_MAX) {
             return;
         }

@@ -1,7 +1,7 @@
 package io.millrace.broker.coordinator.runtime;
 
 import io.millrace.controller.quorum.MetadataView;
-import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
@@ -9,14 +9,14 @@ import java.util.function.LongSupplier;
  *
  * @param monotonicMillis the clock of the state machines
  * @param wallMillis the clock for record timestamps, which are only informational
- * @param onUnreadable receives the topic and the reason for each record that cannot be replayed
+ * @param onUnreadable receives the reason for each record that cannot be replayed
  */
 public record CoordinatorSettings(
         MetadataView view,
         LongSupplier monotonicMillis,
         LongSupplier wallMillis,
         Limits limits,
-        BiConsumer<String, Unreadable> onUnreadable) {
+        Consumer<Unreadable> onUnreadable) {
     /** The reason why a record cannot be replayed. */
     public enum Unreadable {
         UNKNOWN_TYPE,

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.kafka.admin.AdminHandlers;
+import io.millrace.broker.listener.kafka.group.ConsumerGroupHandlers;
 import io.millrace.broker.listener.kafka.records.RecordHandlers;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
@@ -49,6 +50,7 @@ public final class KafkaProtocol implements ClientProtocol {
         KafkaHandlers handlers = new KafkaHandlers();
         RecordHandlers.register(handlers, apis);
         AdminHandlers.register(handlers, apis, live);
+        ConsumerGroupHandlers.register(handlers, apis);
         return handlers;
     }
 

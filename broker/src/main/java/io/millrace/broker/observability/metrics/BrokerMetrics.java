@@ -67,12 +67,12 @@ public final class BrokerMetrics implements AutoCloseable {
         return clientPort;
     }
 
-    public void recordUnreadableCoordinatorRecord(String topic, String reason) {
-        Counter.builder("millrace.coordinator.unreadable.records")
-                .description("Records that a coordinator could not replay when it loaded its log.")
-                .tags("topic", topic, "reason", reason)
-                .register(registry)
-                .increment();
+    /** Registers and returns the counter of the coordinator records that cannot be replayed for a reason. */
+    public Counter unreadableCoordinatorRecords(String reason) {
+        return Counter.builder("millrace.coordinator.unreadable.records")
+                .description("Records that a coordinator could not replay while loading: malformed, or unknown_type.")
+                .tag("reason", reason)
+                .register(registry);
     }
 
     public void recordJournalFsync(long nanos) {

@@ -99,7 +99,7 @@ class GroupCoordinatorTest {
                         () -> nowMillis,
                         () -> 0,
                         new CoordinatorSettings.Limits(checkpointBytes, 1, 16 << 20, 100),
-                        (topic, reason) -> {}),
+                        reason -> {}),
                 ready::incrementAndGet));
     }
 

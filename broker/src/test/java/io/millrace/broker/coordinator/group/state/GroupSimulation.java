@@ -42,10 +42,10 @@ final class GroupSimulation implements SimulatedMembers.Environment {
     final SimulatedMembers members;
     int failovers;
 
-    GroupSimulation(long seed, InjectedBug bug) {
+    GroupSimulation(long seed, InjectedBug bug, SimulatedMembers.Protocol protocol) {
         this.random = new Random(seed);
         this.bug = bug;
-        members = new SimulatedMembers(this, random, bug);
+        members = new SimulatedMembers(this, random, bug, protocol);
         coordinator = nextCoordinator();
     }
 
@@ -90,7 +90,9 @@ final class GroupSimulation implements SimulatedMembers.Environment {
 
     @Override
     public void deliver(GroupCommand command, Consumer<GroupReply> replyTo) {
-        if (command instanceof GroupCommand.Heartbeat heartbeat && isolatedMembers.contains(heartbeat.memberId())) {
+        if ((command instanceof GroupCommand.Heartbeat heartbeat && isolatedMembers.contains(heartbeat.memberId()))
+                || (command instanceof GroupCommand.ConsumerHeartbeat consumer
+                        && isolatedMembers.contains(consumer.memberId()))) {
             deposed.ifPresent(old -> old.handle(command, replyTo));
         } else {
             deposed.filter(old -> random.nextInt(3) == 0).orElse(coordinator).handle(command, replyTo);

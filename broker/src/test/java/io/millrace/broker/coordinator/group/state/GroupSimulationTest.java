@@ -2,29 +2,31 @@ package io.millrace.broker.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.coordinator.group.state.SimulatedMembers.Protocol;
 import java.util.OptionalLong;
 import java.util.stream.LongStream;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Runs many random schedules. A failure reports its seed, which {@code new GroupSimulation(seed,
- * InjectedBug.NONE).run(STEPS)} replays.
+ * InjectedBug.NONE, protocol).run(STEPS)} replays.
  */
 class GroupSimulationTest {
     private static final int STEPS = 4_000;
     private static final int SEEDS = Integer.getInteger("sim.groups.seeds", 200);
 
-    @Test
-    void partitionsHaveOneOwnerAndOffsetsAdvanceUnderFaults() {
+    @ParameterizedTest
+    @EnumSource
+    void partitionsHaveOneOwnerAndOffsetsAdvanceUnderFaults(Protocol protocol) {
         int rebalances = 0;
         int failovers = 0;
         int commits = 0;
         for (long seed = 1; seed <= SEEDS; seed++) {
-            GroupSimulation simulation = new GroupSimulation(seed, InjectedBug.NONE);
+            GroupSimulation simulation = new GroupSimulation(seed, InjectedBug.NONE, protocol);
             try {
-                simulation.run(STEPS);
+                // Kafka consumers send more messages, so they need more steps for as many faults.
+                simulation.run(protocol == Protocol.NATIVE ? STEPS : STEPS * 3 / 2);
             } catch (AssertionError | RuntimeException e) {
                 throw new AssertionError("seed " + seed, e);
             }
@@ -42,17 +44,34 @@ class GroupSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void everyInjectedBugIsDetected(InjectedBug bug) {
+        assertDetected(bug, Protocol.NATIVE);
+    }
+
+    @ParameterizedTest
+    @EnumSource(
+            names = {
+                "IGNORES_EPOCHS",
+                "DOES_NOT_WAIT_FOR_OWNERS",
+                "RESPONDS_BEFORE_COMMIT",
+                "APPLIES_STALE_COMMITS",
+                "WRITES_WHEN_DEPOSED"
+            })
+    void injectedBugIsDetectedWithKafkaConsumers(InjectedBug bug) {
+        assertDetected(bug, Protocol.KIP_848);
+    }
+
+    private static void assertDetected(InjectedBug bug, Protocol protocol) {
         OptionalLong found = LongStream.rangeClosed(1, 10L * SEEDS)
-                .filter(seed -> violatesInvariant(seed, bug))
+                .filter(seed -> violatesInvariant(seed, bug, protocol))
                 .findFirst();
 
         System.out.printf("%s: %s%n", bug, found);
         assertThat(found).as("a seed that exposes %s", bug).isPresent();
     }
 
-    private static boolean violatesInvariant(long seed, InjectedBug bug) {
+    private static boolean violatesInvariant(long seed, InjectedBug bug, Protocol protocol) {
         try {
-            new GroupSimulation(seed, bug).run(STEPS);
+            new GroupSimulation(seed, bug, protocol).run(STEPS);
             return false;
         } catch (SimulatedMembers.InvariantViolation expected) {
             return true;

@@ -56,7 +56,7 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
         this.bug = bug;
         brokers = new SimulatedBrokers<>(seed, BROKERS.size(), Broker::new);
         partition = brokers.bootstrap("groups", BROKERS, Replica::new);
-        members = new SimulatedMembers(this, random, bug);
+        members = new SimulatedMembers(this, random, bug, SimulatedMembers.Protocol.NATIVE);
     }
 
     void run(int events) {

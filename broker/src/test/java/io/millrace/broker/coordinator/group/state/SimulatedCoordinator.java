@@ -82,7 +82,29 @@ final class SimulatedCoordinator {
         }
     }
 
+    private long epochOf(String group, String memberId, long sent) {
+        return machine.table()
+                .group(group)
+                .flatMap(known -> known.member(memberId))
+                .filter(Member::isKafkaConsumer)
+                .map(Member::epoch)
+                .orElse(sent);
+    }
+
     private GroupCommand withBug(GroupCommand command) {
+        if (command instanceof GroupCommand.ConsumerHeartbeat h && h.epoch() > 0) {
+            return new GroupCommand.ConsumerHeartbeat(
+                    h.group(),
+                    h.memberId(),
+                    bug == InjectedBug.IGNORES_EPOCHS ? epochOf(h.group(), h.memberId(), h.epoch()) : h.epoch(),
+                    h.clientId(),
+                    h.client(),
+                    h.sessionTimeoutMillis(),
+                    h.changes(),
+                    bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS
+                            ? Optional.of(h.owned().orElse(Set.of()))
+                            : h.owned());
+        }
         Optional<Member> member = command instanceof GroupCommand.Heartbeat heartbeat
                 ? machine.table().group(heartbeat.group()).flatMap(group -> group.member(heartbeat.memberId()))
                 : Optional.empty();
@@ -94,7 +116,8 @@ final class SimulatedCoordinator {
                     h.settings(),
                     bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS ? Set.of() : h.owned());
         } else if (command instanceof GroupCommand.Commit c && bug == InjectedBug.APPLIES_STALE_COMMITS) {
-            return new GroupCommand.Commit(c.group(), c.memberId(), c.epoch(), c.offsets(), true);
+            return new GroupCommand.Commit(
+                    c.group(), c.memberId(), epochOf(c.group(), c.memberId(), c.epoch()), c.offsets(), true);
         }
         return command;
     }

@@ -18,9 +18,9 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
 /**
- * The simulated members of one group. They follow the rules in {@code groups.proto} and nothing more. Members are
- * paused, are killed and leave, and their network delays, drops and duplicates messages. The {@link Environment} provides the
- * coordinators.
+ * The simulated members of one group. They follow the rules in {@code groups.proto} and nothing more, or are
+ * {@link SimulatedKafkaConsumer}s. Members are paused, are killed and leave, and their network delays, drops and
+ * duplicates messages. The {@link Environment} provides the coordinators.
  *
  * <p>These invariants are checked:
  *
@@ -28,6 +28,7 @@ import java.util.function.IntSupplier;
  *   <li>No two members process a partition at the same time.
  *   <li>A committed offset never decreases, and never exceeds what was processed.
  *   <li>A new owner starts at or after the last commit that was acknowledged to a previous owner.
+ *   <li>An offset is committed only by the member that holds the partition.
  * </ul>
  */
 final class SimulatedMembers {
@@ -47,9 +48,14 @@ final class SimulatedMembers {
         }
     }
 
+    enum Protocol {
+        NATIVE,
+        KIP_848
+    }
+
     static final String GROUP = "g";
     static final int SESSION = 6_000;
-    private static final int REBALANCE = 5_000;
+    static final int REBALANCE = 5_000;
     private static final int HEARTBEAT = SESSION / 3;
     /** The time within which the group must be stable after the faults end. */
     static final int SETTLE = 20 * (SESSION + REBALANCE);
@@ -57,6 +63,7 @@ final class SimulatedMembers {
     private final Environment environment;
     private final Random random;
     private final InjectedBug bug;
+    private final Protocol protocol;
     private boolean injectingFaults = true;
 
     private TopicsSnapshot topics;
@@ -69,12 +76,18 @@ final class SimulatedMembers {
 
     private final Map<PartitionKey, Long> processedOffsets = new HashMap<>();
 
-    private final List<SimulatedMember> members = new ArrayList<>();
+    private final List<SimulatedConsumer> members = new ArrayList<>();
+    /** The state in the committed log. */
+    private final GroupTable logged = new GroupTable();
+    /** The last epoch that each member had before it was removed. */
+    private final Map<String, Long> removedEpochs = new HashMap<>();
+
     private int nextMemberId;
     int rebalances;
     int commits;
 
-    SimulatedMembers(Environment environment, Random random, InjectedBug bug) {
+    SimulatedMembers(Environment environment, Random random, InjectedBug bug, Protocol protocol) {
+        this.protocol = protocol;
         this.environment = environment;
         this.random = random;
         this.bug = bug;
@@ -117,7 +130,7 @@ final class SimulatedMembers {
         return injectingFaults;
     }
 
-    private long now() {
+    long now() {
         return environment.now();
     }
 
@@ -128,14 +141,17 @@ final class SimulatedMembers {
         });
     }
 
-    private boolean chance(int percent) {
+    boolean chance(int percent) {
         return injectingFaults && random.nextInt(100) < percent;
     }
 
     // Fault injection.
 
     private void addMember() {
-        SimulatedMember member = new SimulatedMember();
+        SimulatedConsumer member = protocol == Protocol.NATIVE
+                ? new SimulatedMember()
+                : new SimulatedKafkaConsumer(
+                        this, random, "m" + nextMemberId++, random.nextBoolean() ? "" : "i" + random.nextInt(3));
         members.add(member);
         member.begin();
     }
@@ -144,12 +160,12 @@ final class SimulatedMembers {
         if (!injectingFaults) {
             return;
         }
-        List<SimulatedMember> alive =
+        List<SimulatedConsumer> alive =
                 members.stream().filter(member -> member.alive).toList();
         switch (random.nextInt(6)) {
             case 0 -> anyOf(alive, 1).ifPresent(member -> member.alive = false);
             case 1, 2 -> anyOf(alive, 1).ifPresent(member -> member.pausedUntil = now() + random.nextInt(3 * SESSION));
-            case 3 -> anyOf(alive, 2).ifPresent(SimulatedMember::leave);
+            case 3 -> anyOf(alive, 2).ifPresent(SimulatedConsumer::leave);
             case 4 -> {
                 if (topics.all().size() < 3) {
                     List<TopicsSnapshot.Topic> more = new ArrayList<>(topics.all());
@@ -165,14 +181,14 @@ final class SimulatedMembers {
         }
     }
 
-    private Optional<SimulatedMember> anyOf(List<SimulatedMember> some, int atLeast) {
+    private Optional<SimulatedConsumer> anyOf(List<SimulatedConsumer> some, int atLeast) {
         return some.size() < atLeast ? Optional.empty() : Optional.of(some.get(random.nextInt(some.size())));
     }
 
     // Network.
 
     /** Sends a command and delivers the response. Either may be dropped, delayed or duplicated. */
-    private void send(GroupCommand command, Consumer<GroupReply> onResponse) {
+    void send(GroupCommand command, Consumer<GroupReply> onResponse) {
         int times = chance(5) ? 2 : 1;
         for (int i = 0; i < times; i++) {
             if (!chance(5)) {
@@ -196,18 +212,51 @@ final class SimulatedMembers {
 
     // Members.
 
-    private final class SimulatedMember {
+    void commit(String id, long epoch, PartitionKey partition, long offset) {
+        send(
+                new GroupCommand.Commit(
+                        GROUP,
+                        id,
+                        epoch,
+                        List.of(new GroupCommand.PartitionOffset(partition, "t", new OffsetAndMetadata(offset, id))),
+                        false),
+                reply -> {
+                    if (reply instanceof GroupReply.OffsetsCommitted done
+                            && done.outcomes().get(0).offset().isPresent()) {
+                        acknowledged.merge(partition, offset, Math::max);
+                    }
+                });
+    }
+
+    static long offsetOf(GroupReply.Offsets offsets, PartitionKey partition) {
+        return offsets.offsets().stream()
+                .filter(one -> one.partition().equals(partition))
+                .mapToLong(one -> one.committed().offset())
+                .findFirst()
+                .orElse(0);
+    }
+
+    void processed(PartitionKey partition, long position) {
+        processedOffsets.merge(partition, position, Math::max);
+    }
+
+    /** Returns whether the log has removed the member since it got this epoch. */
+    boolean wasRemoved(String id, long epoch) {
+        return epoch <= removedEpochs.getOrDefault(id, 0L);
+    }
+
+    private Optional<Member> loggedMember(String id) {
+        return logged.group(GROUP).flatMap(group -> group.member(id));
+    }
+
+    private final class SimulatedMember extends SimulatedConsumer {
+        /** The position while the committed offset is being fetched. */
         private static final long UNKNOWN = -1;
 
         final Set<PartitionKey> assigned = new TreeSet<>();
         /** The partitions being revoked, each with its deadline. */
         final Map<PartitionKey, Long> revoking = new HashMap<>();
-        /** The position in each partition, or UNKNOWN while the committed offset is being fetched. */
-        final Map<PartitionKey, Long> positions = new HashMap<>();
 
-        boolean alive = true;
-        long pausedUntil;
-        String id = "";
         long epoch;
         boolean joined;
         /** The send time of the last heartbeat that got a response. */
@@ -216,6 +265,7 @@ final class SimulatedMembers {
         long lastSent;
         int lastHeartbeat;
 
+        @Override
         void begin() {
             join();
             every(() -> 100 + random.nextInt(100), this::tick);
@@ -244,6 +294,7 @@ final class SimulatedMembers {
             return positions.getOrDefault(partition, UNKNOWN);
         }
 
+        @Override
         boolean isProcessing(PartitionKey partition) {
             return isRunning()
                     && joined
@@ -294,21 +345,7 @@ final class SimulatedMembers {
         }
 
         private void commit(PartitionKey partition) {
-            long offset = positionIn(partition);
-            send(
-                    new GroupCommand.Commit(
-                            GROUP,
-                            id,
-                            epoch,
-                            List.of(new GroupCommand.PartitionOffset(
-                                    partition, "t", new OffsetAndMetadata(offset, ""))),
-                            false),
-                    reply -> {
-                        if (reply instanceof GroupReply.OffsetsCommitted done
-                                && done.outcomes().get(0).offset().isPresent()) {
-                            acknowledged.merge(partition, offset, Math::max);
-                        }
-                    });
+            SimulatedMembers.this.commit(id, epoch, partition, positionIn(partition));
         }
 
         private void heartbeat() {
@@ -406,11 +443,7 @@ final class SimulatedMembers {
                         && assigned.contains(partition)
                         && positions.getOrDefault(partition, 0L) == UNKNOWN;
                 if (still && reply instanceof GroupReply.Offsets offsets) {
-                    long offset = offsets.offsets().stream()
-                            .filter(one -> one.partition().equals(partition))
-                            .mapToLong(one -> one.committed().offset())
-                            .findFirst()
-                            .orElse(0);
+                    long offset = offsetOf(offsets, partition);
                     if (offset < before) {
                         throw new InvariantViolation(
                                 id + " starts " + partition + " at " + offset + ", but " + before + " was committed");
@@ -422,6 +455,7 @@ final class SimulatedMembers {
             environment.after(1_000, () -> fetchPosition(partition, memberId, grantEpoch));
         }
 
+        @Override
         void leave() {
             if (!isRunning()) {
                 return;
@@ -435,7 +469,18 @@ final class SimulatedMembers {
 
     /** Checks a committed record. Must be called once for each record, in log order. */
     void committed(CoordinatorRecord record) {
+        if (record instanceof CoordinatorRecord.MemberTombstone removed) {
+            loggedMember(removed.memberId()).ifPresent(member -> removedEpochs.put(removed.memberId(), member.epoch()));
+        }
+        logged.apply(record);
         if (record instanceof CoordinatorRecord.OffsetRecord offsetRecord) {
+            String committer = offsetRecord.committed().metadata();
+            if (loggedMember(committer)
+                    .filter(member -> member.heldSince().containsKey(offsetRecord.partition()))
+                    .isEmpty()) {
+                throw new InvariantViolation(
+                        committer + " committed " + offsetRecord.partition() + " without holding it");
+            }
             commits++;
             long offset = offsetRecord.committed().offset();
             if (offset < committed.getOrDefault(offsetRecord.partition(), 0L)) {
@@ -452,15 +497,13 @@ final class SimulatedMembers {
     /** Checks that no partition has two active owners. Must be called after each event. */
     void checkOwners() {
         Map<PartitionKey, String> processing = new HashMap<>();
-        for (SimulatedMember member : members) {
-            if (member.isRunning() && member.joined) {
-                for (PartitionKey partition : member.positions.keySet()) {
-                    if (member.isProcessing(partition)) {
-                        String other = processing.put(partition, member.id);
-                        if (other != null) {
-                            throw new InvariantViolation("at " + now() + ", " + partition + " is processed by both "
-                                    + other + " and " + member.id);
-                        }
+        for (SimulatedConsumer member : members) {
+            for (PartitionKey partition : member.positions.keySet()) {
+                if (member.isProcessing(partition)) {
+                    String other = processing.put(partition, member.id);
+                    if (other != null) {
+                        throw new InvariantViolation("at " + now() + ", " + partition + " is processed by both " + other
+                                + " and " + member.id);
                     }
                 }
             }
@@ -474,7 +517,7 @@ final class SimulatedMembers {
             return Optional.of("not stable: " + group);
         }
         SortedMap<PartitionKey, String> processing = new TreeMap<>();
-        for (SimulatedMember member : members) {
+        for (SimulatedConsumer member : members) {
             partitions.stream().filter(member::isProcessing).forEach(partition -> processing.put(partition, member.id));
         }
         return processing.keySet().equals(new HashSet<>(partitions))

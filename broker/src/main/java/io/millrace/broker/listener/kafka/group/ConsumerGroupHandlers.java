@@ -1,0 +1,236 @@
+package io.millrace.broker.listener.kafka.group;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.group.ConsumerGroupApi;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.shaded.kafka.common.Uuid;
+import io.millrace.shaded.kafka.common.acl.AclOperation;
+import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeRequestData;
+import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeResponseData;
+import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeResponseData.DescribedGroup;
+import io.millrace.shaded.kafka.common.message.ConsumerGroupHeartbeatRequestData;
+import io.millrace.shaded.kafka.common.message.ConsumerGroupHeartbeatResponseData;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The handlers of ConsumerGroupHeartbeat and ConsumerGroupDescribe (KIP-848). Thread-safe. */
+public final class ConsumerGroupHandlers {
+    private static final int LEAVE_EPOCH = -1;
+    private static final int STATIC_LEAVE_EPOCH = -2;
+    private static final int UNCHANGED_TIMEOUT = -1;
+    private static final byte CONSUMER_MEMBER_TYPE = 1;
+    private static final int DESCRIBED_GROUPS_MAX = 10_000;
+
+    private final ConsumerGroupApi groups;
+    private final AccessControl access;
+    private final TopicIds topicIds;
+
+    private ConsumerGroupHandlers(Apis apis) {
+        this.groups = apis.consumerGroups();
+        this.access = apis.access();
+        this.topicIds = new TopicIds(apis.clusterId());
+    }
+
+    public static void register(KafkaHandlers handlers, Apis apis) {
+        ConsumerGroupHandlers groups = new ConsumerGroupHandlers(apis);
+        handlers.add(
+                ApiKeys.CONSUMER_GROUP_HEARTBEAT, 0, 1, ConsumerGroupHeartbeatRequestData.class, groups::heartbeat);
+        handlers.add(ApiKeys.CONSUMER_GROUP_DESCRIBE, 0, 1, ConsumerGroupDescribeRequestData.class, groups::describe);
+    }
+
+    private CompletionStage<ConsumerGroupHeartbeatResponseData> heartbeat(
+            ConsumerGroupHeartbeatRequestData data, KafkaRequest request) {
+        boolean leaves = data.memberEpoch() == LEAVE_EPOCH || data.memberEpoch() == STATIC_LEAVE_EPOCH;
+        return attempt(() -> leaves ? leave(data, request) : renew(data, request))
+                .exceptionally(thrown -> {
+                    ApiError error = request.error(thrown);
+                    return new ConsumerGroupHeartbeatResponseData()
+                            .setErrorCode(heartbeatError(error, data).code())
+                            .setErrorMessage(KafkaErrors.message(error));
+                });
+    }
+
+    private CompletionStage<ConsumerGroupHeartbeatResponseData> leave(
+            ConsumerGroupHeartbeatRequestData data, KafkaRequest request) {
+        boolean temporarily = data.memberEpoch() == STATIC_LEAVE_EPOCH;
+        return groups.leave(data.groupId(), data.memberId(), temporarily, request.context())
+                .thenApply(done -> new ConsumerGroupHeartbeatResponseData()
+                        .setMemberId(data.memberId())
+                        .setMemberEpoch(data.memberEpoch()));
+    }
+
+    private CompletionStage<ConsumerGroupHeartbeatResponseData> renew(
+            ConsumerGroupHeartbeatRequestData data, KafkaRequest request) {
+        // From version 1 on, the consumer generates its id (KIP-1082).
+        boolean needsId = request.version() == 0
+                && data.memberEpoch() == 0
+                && data.memberId().isEmpty();
+        String memberId = needsId ? Uuid.randomUuid().toString() : data.memberId();
+        var heartbeat = new ConsumerGroupApi.Heartbeat(
+                data.groupId(),
+                memberId,
+                data.memberEpoch(),
+                request.clientId(),
+                Objects.requireNonNullElse(data.instanceId(), ""),
+                Optional.ofNullable(data.rackId()),
+                Optional.of((long) data.rebalanceTimeoutMs()).filter(millis -> millis != UNCHANGED_TIMEOUT),
+                Optional.ofNullable(data.subscribedTopicNames()),
+                Optional.ofNullable(data.subscribedTopicRegex()),
+                Optional.ofNullable(data.serverAssignor()),
+                Optional.ofNullable(data.topicPartitions()).map(this::byTopicId));
+        return groups.heartbeat(heartbeat, request.context())
+                .thenApply(renewal -> new ConsumerGroupHeartbeatResponseData()
+                        .setMemberId(memberId)
+                        .setMemberEpoch(renewal.epoch())
+                        .setHeartbeatIntervalMs(renewal.heartbeatIntervalMillis())
+                        .setAssignment(
+                                renewal.assignment().map(this::assignment).orElse(null)));
+    }
+
+    /** Omits the topics of other clusters, which cannot have been assigned. */
+    private Map<Long, List<Integer>> byTopicId(List<ConsumerGroupHeartbeatRequestData.TopicPartitions> owned) {
+        Map<Long, List<Integer>> byId = new HashMap<>();
+        owned.forEach(topic -> topicIds.toTopicId(topic.topicId())
+                .ifPresent(id ->
+                        byId.computeIfAbsent(id, absent -> new ArrayList<>()).addAll(topic.partitions())));
+        return byId;
+    }
+
+    private ConsumerGroupHeartbeatResponseData.Assignment assignment(List<ConsumerGroupApi.TopicAssignment> topics) {
+        return new ConsumerGroupHeartbeatResponseData.Assignment()
+                .setTopicPartitions(topics.stream()
+                        .map(topic -> new ConsumerGroupHeartbeatResponseData.TopicPartitions()
+                                .setTopicId(topicIds.toUuid(topic.topicId()))
+                                .setPartitions(topic.partitions()))
+                        .toList());
+    }
+
+    private static Errors heartbeatError(ApiError error, ConsumerGroupHeartbeatRequestData data) {
+        if (error instanceof ApiError.InstanceIdInUse && data.memberEpoch() != 0) {
+            return Errors.FENCED_INSTANCE_ID;
+        } else if (error instanceof ApiError.InvalidRequest invalid) {
+            return switch (invalid.field()) {
+                case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
+                case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
+                case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.INCONSISTENT_GROUP_PROTOCOL;
+                default -> Errors.INVALID_REQUEST;
+            };
+        }
+        return coordinatorError(error);
+    }
+
+    /** A consumer treats most codes as fatal, so every temporary failure must be a coordinator error. */
+    private static Errors coordinatorError(ApiError error) {
+        Errors code = KafkaErrors.of(error);
+        return switch (code) {
+            case REQUEST_TIMED_OUT, NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, NOT_ENOUGH_REPLICAS ->
+                Errors.COORDINATOR_NOT_AVAILABLE;
+            default -> code;
+        };
+    }
+
+    private CompletionStage<ConsumerGroupDescribeResponseData> describe(
+            ConsumerGroupDescribeRequestData data, KafkaRequest request) {
+        List<String> names = data.groupIds().stream().distinct().toList();
+        if (names.size() > DESCRIBED_GROUPS_MAX) {
+            throw new ApiError.InvalidRequest("group_ids", "must have at most " + DESCRIBED_GROUPS_MAX + " entries")
+                    .asException();
+        }
+        List<CompletableFuture<DescribedGroup>> described = names.stream()
+                .map(name -> describe(name, data.includeAuthorizedOperations(), request)
+                        .toCompletableFuture())
+                .toList();
+        return CompletableFuture.allOf(described.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> new ConsumerGroupDescribeResponseData()
+                        .setGroups(
+                                described.stream().map(CompletableFuture::join).toList()));
+    }
+
+    private CompletionStage<DescribedGroup> describe(String name, boolean withOperations, KafkaRequest request) {
+        DescribedGroup group = new DescribedGroup().setGroupId(name);
+        return attempt(() -> groups.describe(name, request.context()))
+                .thenApply(found -> {
+                    if (found.isEmpty()) { // The admin client then sends DescribeGroups.
+                        return group.setErrorCode(Errors.GROUP_ID_NOT_FOUND.code())
+                                .setErrorMessage("The group has no members with server-side assignment.");
+                    } else if (withOperations) {
+                        group.setAuthorizedOperations(authorizedOperations(name, request));
+                    }
+                    ConsumerGroupApi.ConsumerGroupState state = found.get();
+                    return group.setGroupState(state.stable() ? "Stable" : "Reconciling")
+                            .setGroupEpoch(state.epoch())
+                            .setAssignmentEpoch(state.epoch())
+                            .setAssignorName(state.assignor())
+                            .setMembers(
+                                    state.members().stream().map(this::member).toList());
+                })
+                .exceptionally(thrown -> {
+                    ApiError error = request.error(thrown);
+                    Errors code = error instanceof ApiError.InvalidRequest
+                            ? Errors.INVALID_GROUP_ID
+                            : coordinatorError(error);
+                    return group.setErrorCode(code.code()).setErrorMessage(KafkaErrors.message(error));
+                });
+    }
+
+    private int authorizedOperations(String group, KafkaRequest request) {
+        return Stream.of(Operation.READ, Operation.DESCRIBE, Operation.DELETE)
+                .filter(operation -> access.allows(request.context(), operation, Resource.group(group)))
+                .mapToInt(
+                        operation -> 1 << AclOperation.valueOf(operation.name()).code())
+                .sum();
+    }
+
+    private ConsumerGroupDescribeResponseData.Member member(ConsumerGroupApi.MemberState member) {
+        return new ConsumerGroupDescribeResponseData.Member()
+                .setMemberId(member.memberId())
+                .setMemberEpoch(member.temporarilyLeft() ? STATIC_LEAVE_EPOCH : member.epoch())
+                .setMemberType(CONSUMER_MEMBER_TYPE)
+                .setInstanceId(nullIfEmpty(member.instanceId()))
+                .setRackId(nullIfEmpty(member.rack()))
+                .setClientId(member.clientId())
+                .setClientHost(member.clientHost().isEmpty() ? "" : "/" + member.clientHost())
+                .setSubscribedTopicNames(member.topics())
+                .setSubscribedTopicRegex(nullIfEmpty(member.pattern()))
+                .setAssignment(described(member.assignment()))
+                .setTargetAssignment(described(member.target()));
+    }
+
+    private ConsumerGroupDescribeResponseData.Assignment described(List<ConsumerGroupApi.TopicAssignment> topics) {
+        return new ConsumerGroupDescribeResponseData.Assignment()
+                .setTopicPartitions(topics.stream()
+                        .filter(topic -> !topic.topic().isEmpty())
+                        .map(topic -> new ConsumerGroupDescribeResponseData.TopicPartitions()
+                                .setTopicId(topicIds.toUuid(topic.topicId()))
+                                .setTopicName(topic.topic())
+                                .setPartitions(topic.partitions()))
+                        .toList());
+    }
+
+    private static @Nullable String nullIfEmpty(String text) {
+        return text.isEmpty() ? null : text;
+    }
+
+    /** Turns an exception that the operation throws into a failed stage. */
+    private static <T> CompletionStage<T> attempt(Supplier<CompletionStage<T>> operation) {
+        return CompletableFuture.completedFuture(operation).thenCompose(Supplier::get);
+    }
+}

@@ -1,0 +1,83 @@
+package io.millrace.broker.coordinator.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
+import io.millrace.broker.coordinator.group.state.Member;
+import io.millrace.broker.coordinator.group.state.MemberSettings;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Pins the format of {@code __groups}. Later versions must decode these bytes to the same records. */
+class GroupRecordCodecTest {
+    private static final PartitionKey PARTITION = new PartitionKey(7, 1);
+
+    private final GroupRecordCodec codec = new GroupRecordCodec();
+
+    private static Bytes bytes(String hex) {
+        return Bytes.wrap(HexFormat.of().parseHex(hex.replace(" ", "")));
+    }
+
+    private void assertFormat(CoordinatorRecord record, String hex) throws IOException {
+        assertThat(codec.decode("g", bytes(hex))).contains(record);
+        assertThat(codec.encode(record)).isEqualTo(bytes(hex));
+    }
+
+    @Test
+    void recordsHaveStableBytes() throws IOException {
+        assertFormat(new CoordinatorRecord.GroupRecord("g", 3, 4), "0a04 0803 1004");
+        assertFormat(new CoordinatorRecord.GroupTombstone("g"), "1200");
+        assertFormat(new CoordinatorRecord.MemberTombstone("g", "m"), "2201 6d");
+        assertFormat(
+                new CoordinatorRecord.OffsetRecord("g", PARTITION, new OffsetAndMetadata(5, "x")),
+                "2a0b 0a0408071001 1005 1a0178");
+        assertFormat(new CoordinatorRecord.OffsetTombstone("g", PARTITION), "3204 08071001");
+        assertFormat(new CoordinatorRecord.GroupDamaged("g"), "3a00");
+    }
+
+    @Test
+    void memberHasStableBytes() throws IOException {
+        var subscriber = Optional.of(new MemberSettings.Subscriber("u", "h"));
+        Member member = new Member(
+                new MemberSettings(new TreeSet<>(Set.of("t")), "p", "i", "r", "a", 10, 11, subscriber),
+                9,
+                new TreeSet<>(Set.of(PARTITION)),
+                List.of(new Member.HeldPartition(PARTITION, 2)),
+                List.of(new Member.HeldPartition(new PartitionKey(7, 2), 3)),
+                true,
+                Optional.of(new Member.KafkaConsumer("c", "h", 8)));
+
+        assertFormat(
+                new CoordinatorRecord.MemberRecord("g", "m", member),
+                "1a46 0a016d 1009 1a0408071001 22080a04080710011002 2a080a04080710021003 3001 3a0174 420170 4a0169"
+                        + " 520172 5a0161 600a 680b 72060a0175120168 7a080a01631201681808");
+    }
+
+    @Test
+    void unknownFieldsAreIgnoredAndAbsentOnesHaveDefaults() throws IOException {
+        assertThat(codec.decode("g", bytes("0a05 0803 f80701 f80701")))
+                .contains(new CoordinatorRecord.GroupRecord("g", 3, 0));
+    }
+
+    @Test
+    void typeOfALaterVersionIsSkipped() throws IOException {
+        assertThat(codec.decode("g", bytes("fa0702 0801"))).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "0a04 08", "0801", "ffffffff", "2201 ff"})
+    void malformedValueIsNotMistakenForALaterType(String hex) {
+        assertThatThrownBy(() -> codec.decode("g", bytes(hex))).isInstanceOf(IOException.class);
+    }
+}
