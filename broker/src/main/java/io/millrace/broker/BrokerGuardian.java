@@ -37,6 +37,7 @@ import io.millrace.partition.raft.log.storage.OutOfSpace;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.compaction.CompactionCheck;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -107,6 +108,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         this.readiness = resources.readiness();
         this.cluster = Cluster.get(system);
         this.shared = SharedState.create(settings, resources.metadata());
+        resources.metrics().registerCompaction(shared.compaction());
 
         this.core = new CoreServices(context, resources, shared, member -> self.tell(new MemberUp(member)));
         this.registration = new RegistrationTracker(
@@ -309,7 +311,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         return this;
     }
 
-    /** Notifies all local replicas. Each leader decides what to delete. */
+    /** Notifies all local replicas. Each leader decides what to delete, and each replica what to compact. */
     private Behavior<Command> onApplyRetention() {
         int brokerCount = shared.metadata().current().brokers().size();
         long nowMillis = shared.clocks().retentionMillis(brokerCount);
@@ -317,6 +319,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .getSystem()
                 .eventStream()
                 .tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));
+        getContext()
+                .getSystem()
+                .eventStream()
+                .tell(new EventStream.Publish<>(new CompactionCheck(shared.compaction(), nowMillis)));
         return this;
     }
 

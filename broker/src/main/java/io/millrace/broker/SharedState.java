@@ -9,6 +9,7 @@ import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.util.concurrent.TimeUnit;
 
 /** The thread-safe objects through which a broker's components share state without sending messages. */
@@ -20,18 +21,26 @@ record SharedState(
         DiskReport diskReport,
         CacheBudget caches,
         OpenLogs openLogs,
-        ClusterClock clocks) {
+        ClusterClock clocks,
+        CompactionScheduler compaction) {
 
     static SharedState create(BrokerSettings settings, MetadataView metadata) {
+        DiskReport diskReport = new DiskReport();
+        ClusterClock clocks = new ClusterClock(System::currentTimeMillis, SharedState::monotonicMillis);
         return new SharedState(
                 metadata,
                 new LiveSettings(settings, () -> metadata.current().brokerSettings()),
                 new BrokerLiveness(),
                 new LeaderView(),
-                new DiskReport(),
+                diskReport,
                 new CacheBudget(settings.cache()),
                 new OpenLogs(),
-                new ClusterClock(System::currentTimeMillis, SharedState::monotonicMillis));
+                clocks,
+                new CompactionScheduler(
+                        settings.compaction(),
+                        () -> diskReport.state().freeBytes()
+                                - settings.diskReserve().bytes(),
+                        clocks::latestMillis));
     }
 
     /** The monotonic clock that all components use for timeouts and deadlines. */

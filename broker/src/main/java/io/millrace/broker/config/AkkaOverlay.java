@@ -45,6 +45,7 @@ final class AkkaOverlay {
                 s.diskReserve(),
                 s.scrubBytesPerSecond(),
                 s.scrubInterval(),
+                s.compaction(),
                 s.logFile(),
                 s.logFormat(),
                 s.cluster(),

@@ -10,6 +10,7 @@ import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -47,6 +48,7 @@ public record BrokerSettings(
         DiskReserve diskReserve,
         long scrubBytesPerSecond,
         Duration scrubInterval,
+        CompactionScheduler.Settings compaction,
         Optional<Path> logFile,
         LogFormat logFormat,
         Cluster cluster,

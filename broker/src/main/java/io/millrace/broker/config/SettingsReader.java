@@ -12,6 +12,7 @@ import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
@@ -80,6 +81,9 @@ final class SettingsReader {
                 new DiskReserve(config.bytesBetween("disk-reserve", 0, 1L << 60)),
                 config.bytesBetween("scrub-rate", 0, 1L << 40),
                 config.durationBetween("scrub-interval", Duration.ofMillis(1), Duration.ofDays(365)),
+                new CompactionScheduler.Settings(
+                        config.bytesBetween("compaction.key-table-size", 1 << 10, 1 << 30),
+                        config.bytesBetween("compaction.throttle", 1 << 10, 1L << 40)),
                 config.path("log-file"),
                 logFormat(),
                 cluster,

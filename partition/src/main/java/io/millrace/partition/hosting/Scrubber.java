@@ -6,6 +6,8 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.raft.log.CompactedLog;
+import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.cache.OpenLogs.OpenLog;
@@ -17,6 +19,7 @@ import java.nio.file.NoSuchFileException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A background scrubber that repeatedly reads all logs of a broker at a limited rate, so that corruption is found while
@@ -46,6 +49,11 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
 
     private Optional<OpenLog> open = Optional.empty();
     private long nextIndex;
+
+    /** The compacted log that is being read. It is read before the entries. */
+    private @Nullable CompactedLogSummary compacted;
+
+    private long compactedPosition;
 
     /**
      * Creates the scrubber's behavior.
@@ -87,15 +95,36 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
             }
             replica = open.get().replica();
             nextIndex = open.get().log().firstIndex();
+            compacted = open.get().log().compacted().summary().orElse(null);
+            compactedPosition = 0;
         }
         long bytes = Math.max(CHUNK_BYTES_MIN, readChunk(open.get()));
         timers.startSingleTimer(Next.INSTANCE, Duration.ofNanos(bytes * 1_000_000_000 / bytesPerSecond));
         return this;
     }
 
+    /** Skips the rest of a file that was replaced. The cleaner or the leader has then just verified its contents. */
+    private long readCompactedChunk(OpenLog from) throws IOException {
+        long before = compactedPosition;
+        try (CompactedLog file = from.log().compacted().open()) {
+            if (file != null && file.summary().equals(compacted)) {
+                compactedPosition = file.verify(before, CHUNK_BYTES);
+                if (compactedPosition < file.summary().sizeBytes()) {
+                    return compactedPosition - before;
+                }
+            }
+        }
+        compacted = null;
+        nextIndex = from.log().firstIndex();
+        return compactedPosition - before;
+    }
+
     /** Reads the next chunk and returns its size. Finishes the log at its end or on an error. */
     private long readChunk(OpenLog from) {
         try {
+            if (compacted != null) {
+                return readCompactedChunk(from);
+            }
             List<Entry> entries = from.log().read(nextIndex, Long.MAX_VALUE, CHUNK_BYTES);
             if (entries.isEmpty()) {
                 open = Optional.empty();

@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
 import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.PostStop;
 import akka.actor.typed.Terminated;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
@@ -38,6 +39,8 @@ import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.compaction.CompactionCheck;
+import io.millrace.partition.replica.compaction.ReplicaCompaction;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.produce.WriteAdmission;
 import io.millrace.partition.replica.produce.WriteHandler;
@@ -84,6 +87,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private final WriteHandler writes;
     private final ReadHandler reads;
     private final RetentionEnforcer retention;
+    private final ReplicaCompaction compaction;
     private final ReassignmentTracker reassignment;
     private final LeadershipReporter leadership;
     private final LeadershipTransfer leadershipTransfer;
@@ -153,6 +157,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.reads = new ReadHandler(
                 actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
+        this.compaction = new ReplicaCompaction(actor, state, raft);
         this.reassignment = new ReassignmentTracker(state);
         this.leadershipTransfer =
                 new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isReachable);
@@ -216,6 +221,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, handle(retention::applyRetention))
+                .onMessage(CompactionCheck.class, handle(compaction::onCheck))
+                .onMessage(ReplicaCompaction.Finished.class, handle(compaction::onFinished))
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
                 // A message from the leader may have started this replica before the broker knew the current settings.
@@ -224,6 +231,10 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessageEquals(ReplicaMessage.Stop.INSTANCE, Behaviors::stopped)
                 .onSignal(ChildFailed.class, this::onRaftFailed)
                 .onSignal(Terminated.class, terminated -> onRaftStopped("stopped"))
+                .onSignal(PostStop.class, signal -> {
+                    compaction.cancel();
+                    return this;
+                })
                 .build();
     }
 
@@ -351,6 +362,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             return this; // A stopped replica reads the settings when it restarts.
         }
         state.setSpec(latest);
+        if (!latest.compaction().equals(previous.compaction())) {
+            compaction.cancel();
+        }
         getContext().getLog().info("The settings of {} have changed", state.id());
         if (!latest.dedup().equals(previous.dedup())) {
             // The deduplication window depends on these bounds from the first entry on, so it must be rebuilt.
@@ -451,6 +465,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         }
         state.stop(reason);
         eventQueue.clear();
+        compaction.cancel();
         leadership.withdrawLoad();
         writes.onStopped(reason);
         reads.rejectAll();

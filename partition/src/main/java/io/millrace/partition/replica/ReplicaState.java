@@ -6,9 +6,12 @@ import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.compaction.ReplicaCompaction;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.partition.replica.produce.WriteHandler;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -20,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The role and the term follow the Raft member's events, so they can lag behind the member. A leader is
  * <em>serving</em> once it may take requests. Only the replica's actor uses this object.
  */
-final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
+final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, ReplicaCompaction.Replica {
     private final ActorRef<RaftCommand> raft;
     private final BooleanSupplier isLookingUpOffset;
 
@@ -60,7 +63,8 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
 
     // -------------------------------------------------------------------------------------------------------- settings
 
-    ReplicaId id() {
+    @Override
+    public ReplicaId id() {
         return spec.id();
     }
 
@@ -109,13 +113,26 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
     }
 
     /** Makes the records before this offset unreadable. A lower offset than the current one is ignored. */
-    void advanceLogStartOffset(long offset) {
+    @Override
+    public void advanceLogStartOffset(long offset) {
         logStartOffset.accumulateAndGet(offset, Math::max);
     }
 
     @Override
     public boolean isLogStartOffsetKnown() {
         return isLogStartOffsetKnown && logStartOffset() <= offsets().highWatermark();
+    }
+
+    @Override
+    public Optional<CompactionPolicy> compactionPolicy() {
+        return spec.compaction();
+    }
+
+    @Override
+    public Optional<ReplicaLog.StableFiles> stableFiles() {
+        return !isStopped() && isOpen() && isLogStartOffsetKnown()
+                ? log().stableFiles(offsets().commitIndex())
+                : Optional.empty();
     }
 
     void setLogStartOffsetKnown(boolean isKnown) {

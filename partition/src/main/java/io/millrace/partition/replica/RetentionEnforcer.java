@@ -14,6 +14,7 @@ import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.DeleteRecords;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.compaction.CleaningPlan;
 import io.millrace.partition.replica.produce.WriteHandler;
 import io.millrace.partition.replica.recovery.PrefixTruncation;
 import io.millrace.partition.replica.recovery.ProducerStateManager;
@@ -77,10 +78,15 @@ final class RetentionEnforcer {
         List<SegmentSummary> segments = state.log().segments();
         // A follower with a full disk accepts no entries, so the leader's decisions cannot reach it.
         if (state.isServing() || !disk.space().followersAcceptRecords()) {
+            // Read after the segments, so that no records are missed if segments were just replaced.
+            List<SegmentSummary> stored = state.log()
+                    .compacted()
+                    .map(file -> file.withSegments(segments, state.logStartOffset()))
+                    .orElse(segments);
             state.spec()
                     .retention()
-                    .lastDeletableIndex(segments, state.offsets().commitIndex(), check.nowMillis())
-                    .ifPresent(index -> expire(offsetAfter(segments, index)));
+                    .lastDeletableIndex(stored, state.offsets().commitIndex(), check.nowMillis())
+                    .ifPresent(index -> expire(offsetAfter(stored, index)));
         }
         rollIfDue(segments.get(segments.size() - 1), check.nowMillis());
         deleteSegments();
@@ -196,9 +202,11 @@ final class RetentionEnforcer {
      * this, so that frequent DeleteRecords requests do not create a file each.
      */
     private void rollIfDue(SegmentSummary active, long nowMillis) {
-        boolean isTooOld = activeSegmentAge.update(active, nowMillis)
-                        >= state.spec().segments().ageMillis()
-                && disk.space() == DiskSpace.NORMAL;
+        long ageMillisMax = Math.min(
+                state.spec().segments().ageMillis(),
+                state.spec().compaction().map(CleaningPlan::halfOfMaxLag).orElse(Long.MAX_VALUE));
+        boolean isTooOld =
+                activeSegmentAge.update(active, nowMillis) >= ageMillisMax && disk.space() == DiskSpace.NORMAL;
         boolean hasRecords = active.nextOffset() > active.baseOffset();
         if (hasRecords && (isTooOld || active.nextOffset() <= state.logStartOffset())) {
             raft.tell(RaftCommand.RollSegment.INSTANCE);

@@ -1,6 +1,7 @@
 package io.millrace.broker.observability.metrics;
 
 import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
@@ -12,6 +13,7 @@ import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
 import io.micrometer.core.instrument.binder.system.UptimeMetrics;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Set;
@@ -82,6 +84,18 @@ public final class BrokerMetrics implements AutoCloseable {
     /** Registers the gauges for these sources. */
     public void registerGauges(BrokerGauges.Sources sources) {
         gauges = new BrokerGauges(registry, topics, sources);
+    }
+
+    public void registerCompaction(CompactionScheduler compaction) {
+        FunctionCounter.builder("millrace.compaction.rounds", compaction, CompactionScheduler::rounds)
+                .description("Rounds of log compaction that were completed.")
+                .register(registry);
+        FunctionCounter.builder("millrace.compaction.bytes", compaction, CompactionScheduler::bytes)
+                .description("Bytes that log compaction has read and written.")
+                .register(registry);
+        FunctionCounter.builder("millrace.compaction.failures", compaction, CompactionScheduler::failures)
+                .description("Rounds of log compaction that failed, or were skipped for lack of disk space.")
+                .register(registry);
     }
 
     /** Removes the series of all topics other than the given ones. */

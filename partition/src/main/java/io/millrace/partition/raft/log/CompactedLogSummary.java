@@ -1,5 +1,6 @@
 package io.millrace.partition.raft.log;
 
+import io.millrace.partition.raft.log.segment.SegmentSummary;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,6 +39,33 @@ public record CompactedLogSummary(
     /** Returns the size of the file. */
     public long sizeBytes() {
         return framesBytes + (long) slotCount * CompactedLog.SLOT_BYTES + encodedBytes() + CompactedLog.TRAILER_BYTES;
+    }
+
+    /**
+     * Returns what retention must see instead of the segments: the readable spans, as segments with negative indexes,
+     * and then the segments that this file has not replaced. A partly replaced segment counts as empty, because counting
+     * its records twice would make size-based retention delete too much.
+     */
+    public List<SegmentSummary> withSegments(List<SegmentSummary> segments, long logStartOffset) {
+        List<SegmentSummary> all = new ArrayList<>();
+        long index = -spans.size();
+        long baseOffset = startOffset;
+        for (Span span : spans) {
+            if (span.nextOffset() > logStartOffset) {
+                all.add(new SegmentSummary(
+                        index, index, baseOffset, span.nextOffset(), span.sizeBytes(), span.maxTimestamp()));
+            }
+            index++;
+            baseOffset = span.nextOffset();
+        }
+        for (SegmentSummary s : segments) {
+            if (s.nextOffset() > endOffset || s.equals(segments.get(segments.size() - 1))) {
+                long bytes = s.baseOffset() < endOffset ? 0 : s.sizeBytes();
+                all.add(new SegmentSummary(
+                        s.firstIndex(), s.lastIndex(), s.baseOffset(), s.nextOffset(), bytes, s.maxTimestamp()));
+            }
+        }
+        return all;
     }
 
     private int encodedBytes() {

@@ -71,10 +71,26 @@ public final class CompactionScheduler {
      * @return whether a new compacted log was installed; false if the log was truncated, reset or closed meanwhile
      */
     CompletableFuture<Boolean> clean(SegmentedLog log, CleaningPlan plan) {
+        return submit(result -> run(log, plan, result));
+    }
+
+    /** Queues the deletion of a compacted log that ends at or before the log start offset. */
+    CompletableFuture<Boolean> delete(SegmentedLog log, long logStartOffset) {
+        return submit(result -> {
+            log.compacted().deleteIfBelow(logStartOffset);
+            return true;
+        });
+    }
+
+    private interface Task {
+        boolean run(CompletableFuture<?> result) throws IOException;
+    }
+
+    private CompletableFuture<Boolean> submit(Task task) {
         CompletableFuture<Boolean> result = new CompletableFuture<>();
         thread.execute(() -> {
             try {
-                result.complete(!result.isCancelled() && run(log, plan, result));
+                result.complete(!result.isCancelled() && task.run(result));
             } catch (EntriesUnavailableException | CancellationException obsolete) {
                 result.complete(false);
             } catch (IOException | RuntimeException | OutOfMemoryError e) {

@@ -73,6 +73,8 @@ public final class ReadHandler {
 
     private record FetchRead(Fetch fetch, List<Entry> entries, @Nullable Throwable failure) implements Internal {}
 
+    private record CompactedRead(Fetch fetch, LogSlice batches, @Nullable Throwable failure) implements Internal {}
+
     private record FetchSliced(Fetch fetch, Optional<FileSlice> slice) implements Internal {}
 
     private record FetchTimedOut(DelayedFetches.Key key) implements Internal {}
@@ -82,7 +84,11 @@ public final class ReadHandler {
      *     must still read them
      */
     private record TimestampFound(
-            GetOffsets get, long highWatermark, Optional<OffsetAndTimestamp> found, @Nullable Throwable failure)
+            GetOffsets get,
+            long highWatermark,
+            long compactedEnd,
+            Optional<OffsetAndTimestamp> found,
+            @Nullable Throwable failure)
             implements Internal {}
 
     private enum LinearizableReadTimer implements Internal {
@@ -127,6 +133,8 @@ public final class ReadHandler {
     public void on(Internal event) {
         if (event instanceof FetchRead read) {
             onFetchRead(read);
+        } else if (event instanceof CompactedRead read) {
+            onCompactedRead(read);
         } else if (event instanceof FetchSliced sliced) {
             onFetchSliced(sliced);
         } else if (event instanceof FetchTimedOut timedOut) {
@@ -259,8 +267,11 @@ public final class ReadHandler {
             reject(get); // the replica has just started and does not know the commit index yet
         } else if (get.timestampMillis().isEmpty()) {
             respond(get, offsets(get, replica.offsets().highWatermark(), Optional.empty()));
+        } else if (isNotStored(replica.logStartOffset())) {
+            reject(get);
         } else {
             long highWatermark = replica.offsets().highWatermark();
+            long compactedEnd = replica.log().compactedEndOffset();
             actor.pipeToSelf(
                     new TimestampSearch(
                                     replica.log(),
@@ -269,14 +280,16 @@ public final class ReadHandler {
                                     replica.offsets().commitIndex(),
                                     actor.getExecutionContext())
                             .start(highWatermark),
-                    (found, failure) ->
-                            new TimestampFound(get, highWatermark, found == null ? Optional.empty() : found, failure));
+                    (found, failure) -> new TimestampFound(
+                            get, highWatermark, compactedEnd, found == null ? Optional.empty() : found, failure));
         }
     }
 
     private void onTimestampFound(TimestampFound search) {
         GetOffsets get = search.get();
-        if (search.failure() != null) {
+        if (search.compactedEnd() != replica.log().compactedEndOffset()) {
+            serve(get); // records moved to the compacted log during the search
+        } else if (search.failure() != null) {
             respond(get, onReadFailure(get.requestId(), "timestamps", search.failure()));
         } else if (search.found()
                 .filter(found -> found.offset() < replica.logStartOffset())
@@ -306,6 +319,10 @@ public final class ReadHandler {
             respond(fetch, new PartitionReply.OffsetOutOfRange(fetch.requestId(), earliest, latest));
         } else if (fetch.offset() == latest) {
             delayOrRespond(fetch, LogSlice.EMPTY);
+        } else if (isNotStored(fetch.offset())) {
+            reject(fetch);
+        } else if (fetch.offset() < replica.log().compactedEndOffset()) {
+            readCompacted(fetch);
         } else if (fetch.zeroCopyBytesMax() > 0) {
             int maxBytes = Math.min(fetch.zeroCopyBytesMax(), settings.fetchBytesMax());
             var slice = replica.log()
@@ -319,6 +336,35 @@ public final class ReadHandler {
             }
         } else {
             readEntries(fetch);
+        }
+    }
+
+    /**
+     * Returns whether the offset is neither in the compacted log nor in the entries. This happens on a follower whose
+     * files are being replaced, or which has not learned the log start offset that goes with its new snapshot.
+     */
+    private boolean isNotStored(long offset) {
+        // Read in this order, because entries are truncated only after the compacted log has been extended.
+        return offset < replica.log().startOffset() && offset >= replica.log().compactedEndOffset();
+    }
+
+    private void readCompacted(Fetch fetch) {
+        actor.pipeToSelf(
+                replica.log().readCompacted(fetch.offset(), replica.offsets().highWatermark(), maxBytes(fetch)),
+                (read, failure) ->
+                        new CompactedRead(fetch, read == null ? LogSlice.EMPTY : LogSlice.of(read), failure));
+    }
+
+    private void onCompactedRead(CompactedRead read) {
+        Fetch fetch = read.fetch();
+        if (read.failure() != null) {
+            respond(fetch, onReadFailure(fetch.requestId(), "offset " + fetch.offset(), read.failure()));
+        } else if (fetch.offset() < replica.logStartOffset()) {
+            serve(fetch); // the records were deleted during the read
+        } else if (read.batches().isEmpty()) {
+            reject(fetch); // after a restart, a follower's high watermark can be below the end of its compacted log
+        } else {
+            delayOrRespond(fetch, read.batches());
         }
     }
 
@@ -345,8 +391,9 @@ public final class ReadHandler {
         Fetch fetch = read.fetch();
         if (read.failure() == null) {
             delayOrRespond(fetch, LogSlice.from(read.entries(), fetch.offset(), maxBytes(fetch)));
-        } else if (fetch.offset() < replica.logStartOffset()) {
-            serve(fetch); // the records were deleted during the read
+        } else if (fetch.offset()
+                < Math.max(replica.logStartOffset(), replica.log().compactedEndOffset())) {
+            serve(fetch); // the records were deleted or compacted during the read
         } else {
             respond(fetch, onReadFailure(fetch.requestId(), "offset " + fetch.offset(), read.failure()));
         }

@@ -12,7 +12,8 @@ import java.util.concurrent.Executor;
 /**
  * A search for the first readable record with a given timestamp or a later one. The log's index also finds records
  * before the log start offset. In that case the search reads on from that offset, which ends at the first record unless
- * the timestamps are out of order.
+ * the timestamps are out of order. The compacted log is searched first. The caller must repeat the search if the end
+ * of the compacted log changes meanwhile.
  *
  * @param toIndex the last entry to search
  * @param executor decodes the batches
@@ -23,6 +24,14 @@ record TimestampSearch(ReplicaLog log, long timestampMillis, long logStartOffset
     CompletionStage<Optional<OffsetAndTimestamp>> start(long highWatermark) {
         if (logStartOffset >= highWatermark) {
             return CompletableFuture.completedFuture(Optional.empty());
+        }
+        long compactedEnd = log.compactedEndOffset();
+        if (logStartOffset < compactedEnd) {
+            TimestampSearch inEntries = new TimestampSearch(log, timestampMillis, compactedEnd, toIndex, executor);
+            return log.findCompactedTimestamp(timestampMillis, logStartOffset, highWatermark)
+                    .thenCompose(found -> found.isPresent()
+                            ? CompletableFuture.completedFuture(found)
+                            : inEntries.start(highWatermark));
         }
         return log.findTimestamp(timestampMillis, toIndex)
                 .thenCompose(found -> found.isPresent() && found.get().offset() < logStartOffset

@@ -1,5 +1,7 @@
 package io.millrace.partition.raft.log.cache;
 
+import io.millrace.partition.raft.log.CompactedLog;
+import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.LogClosedException;
@@ -11,6 +13,7 @@ import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
 import java.io.IOException;
@@ -62,10 +65,13 @@ public final class CachedLog implements ReplicaLog {
     /** The offset at which an installed snapshot restarted the log. The files may not reflect it yet. */
     private volatile long restartOffset;
 
+    /** The index of that snapshot. */
+    private volatile long restartIndex;
+
     private volatile boolean released;
 
-    /** All appended entries up to this index are in the files. Accessed only by the Raft actor. */
-    private long flushedIndex;
+    /** All appended entries up to this index are in the files. Written only by the Raft actor. */
+    private volatile long flushedIndex;
 
     public CachedLog(
             SegmentedLog log,
@@ -99,6 +105,7 @@ public final class CachedLog implements ReplicaLog {
     /** Discards the whole log in favor of a snapshot. */
     public void onSnapshotInstalled(Snapshot snapshot) {
         restartOffset = snapshot.nextOffset();
+        restartIndex = snapshot.position().index();
         cache.truncateFrom(0, snapshot.nextOffset());
         onFlushed(snapshot.position().index());
     }
@@ -240,6 +247,39 @@ public final class CachedLog implements ReplicaLog {
                 // The entries were flushed and evicted from the cache in the meantime. Retry from the files.
             }
         });
+    }
+
+    @Override
+    public Optional<CompactedLogSummary> compacted() {
+        return log.compacted().summary();
+    }
+
+    @Override
+    public CompletionStage<Payload> readCompacted(long offset, long limitOffset, int maxBytes) {
+        return blocking(() -> {
+            try (CompactedLog file = log.compacted().open()) {
+                return file == null ? Payload.EMPTY : file.read(offset, limitOffset, maxBytes);
+            }
+        });
+    }
+
+    @Override
+    public CompletionStage<Optional<OffsetAndTimestamp>> findCompactedTimestamp(
+            long timestampMillis, long fromOffset, long limitOffset) {
+        return blocking(() -> {
+            try (CompactedLog file = log.compacted().open()) {
+                return file == null
+                        ? Optional.empty()
+                        : OffsetAndTimestamp.firstIn(file, timestampMillis, fromOffset)
+                                .filter(found -> found.offset() < limitOffset);
+            }
+        });
+    }
+
+    @Override
+    public Optional<StableFiles> stableFiles(long commitIndex) {
+        long stableIndex = Math.min(commitIndex, flushedIndex); // read first: a restart raises flushedIndex last
+        return restartIndex > log.start().index() ? Optional.empty() : Optional.of(new StableFiles(log, stableIndex));
     }
 
     /** Returns the last index that is safe to read from the files: the one before the oldest cached entry. */

@@ -1,5 +1,6 @@
 package io.millrace.partition.raft.log.cache;
 
+import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
@@ -7,6 +8,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.RecordCursor;
+import java.io.IOException;
 import java.util.Optional;
 
 /** The offset of a record and its timestamp in milliseconds. */
@@ -25,11 +27,30 @@ public record OffsetAndTimestamp(long offset, long timestampMillis) {
         Payload payload = entry.payload();
         for (RecordBatch batch :
                 RecordBatches.iterate(Bytes.wrap(payload.array(), payload.arrayOffset(), payload.sizeBytes()))) {
-            if (batch.maxTimestampMillis() < timestampMillis || batch.lastOffset() < fromOffset) {
-                continue;
+            Optional<OffsetAndTimestamp> found = firstIn(batch, timestampMillis, fromOffset);
+            if (found.isPresent()) {
+                return found;
             }
-            RecordCursor records = batch.cursor();
-            while (records.next()) {
+        }
+        return Optional.empty();
+    }
+
+    /** Returns the first record in a compacted log with this timestamp or a later one, at or after the offset. */
+    static Optional<OffsetAndTimestamp> firstIn(CompactedLog file, long timestampMillis, long fromOffset)
+            throws IOException {
+        CompactedLog.Cursor cursor = file.cursor(fromOffset, timestampMillis);
+        for (CompactedLog.Frame frame = cursor.next(); frame != null; frame = cursor.next()) {
+            Optional<OffsetAndTimestamp> found = firstIn(frame.batch(), timestampMillis, fromOffset);
+            if (found.isPresent()) {
+                return found;
+            }
+        }
+        return Optional.empty();
+    }
+
+    private static Optional<OffsetAndTimestamp> firstIn(RecordBatch batch, long timestampMillis, long fromOffset) {
+        if (batch.maxTimestampMillis() >= timestampMillis && batch.lastOffset() >= fromOffset) {
+            for (RecordCursor records = batch.cursor(); records.next(); ) {
                 if (records.timestampMillis() >= timestampMillis && records.offset() >= fromOffset) {
                     return Optional.of(new OffsetAndTimestamp(records.offset(), records.timestampMillis()));
                 }

@@ -1,8 +1,11 @@
 package io.millrace.partition.raft.log.cache;
 
+import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import java.util.List;
@@ -46,6 +49,39 @@ public interface ReplicaLog {
      */
     CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex);
 
+    /** Returns the summary of the compacted log (decision 045), or empty if there is none. */
+    default Optional<CompactedLogSummary> compacted() {
+        return Optional.empty();
+    }
+
+    /** Returns the offset below which records must be read from the compacted log, or 0 if there is none. */
+    default long compactedEndOffset() {
+        return compacted().map(CompactedLogSummary::endOffset).orElse(0L);
+    }
+
+    /** Reads batches as {@code CompactedLog.read} does. The result is empty if there is no compacted log. */
+    default CompletionStage<Payload> readCompacted(long offset, long limitOffset, int maxBytes) {
+        return CompletableFuture.completedFuture(Payload.EMPTY);
+    }
+
+    /** Finds the first record of the compacted log in a range of offsets with this timestamp or a later one. */
+    default CompletionStage<Optional<OffsetAndTimestamp>> findCompactedTimestamp(
+            long timestampMillis, long fromOffset, long limitOffset) {
+        return CompletableFuture.completedFuture(Optional.empty());
+    }
+
+    /**
+     * The files of a log, for the cleaner. They may lag behind the log, and then still hold overwritten entries.
+     *
+     * @param stableIndex the index up to which the files hold committed entries
+     */
+    record StableFiles(SegmentedLog log, long stableIndex) {}
+
+    /** Returns the files, or empty while they are being replaced by a snapshot. */
+    default Optional<StableFiles> stableFiles(long commitIndex) {
+        return Optional.empty();
+    }
+
     /** Returns the snapshot that precedes the first entry, or empty if the log was never truncated. */
     CompletionStage<Optional<Snapshot>> startSnapshot();
 
@@ -62,7 +98,7 @@ public interface ReplicaLog {
     /** Returns the index of the first entry, or of the next one if the log is empty. */
     long firstIndex();
 
-    /** Returns the offset of the first record in the log. */
+    /** Returns the offset of the first record in the entries. The compacted log may have earlier ones. */
     long startOffset();
 
     /** Returns the size on disk. */

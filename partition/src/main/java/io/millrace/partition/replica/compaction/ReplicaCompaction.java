@@ -1,0 +1,109 @@
+package io.millrace.partition.replica.compaction;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.eventstream.EventStream;
+import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.cache.ReplicaLog.StableFiles;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.replica.api.CompactionPolicy;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a replica that queues its cleaning rounds and truncates the Raft log after them. Leaders and followers do
+ * the same. It runs on the replica's actor.
+ */
+public final class ReplicaCompaction {
+    /** A live view of the replica. */
+    public interface Replica {
+        ReplicaId id();
+
+        /** Returns the topic's policy, or empty if the topic is not compacted. */
+        Optional<CompactionPolicy> compactionPolicy();
+
+        /** Returns the log, or empty unless the replica is running and knows its log start offset. */
+        Optional<StableFiles> stableFiles();
+
+        long logStartOffset();
+
+        void advanceLogStartOffset(long offset);
+
+        void onCorruption(String problem);
+    }
+
+    /** The outcome of background work, which the replica's actor must pass to {@link #onFinished}. */
+    public record Finished(boolean changed, @Nullable Throwable failure) implements ReplicaMessage {}
+
+    private final ActorContext<ReplicaMessage> actor;
+    private final Replica replica;
+    private final ActorRef<RaftCommand> raft;
+    private @Nullable CompactionCheck lastCheck;
+    private @Nullable CompletableFuture<Boolean> work;
+
+    public ReplicaCompaction(ActorContext<ReplicaMessage> actor, Replica replica, ActorRef<RaftCommand> raft) {
+        this.actor = actor;
+        this.replica = replica;
+        this.raft = raft;
+        actor.getSystem()
+                .eventStream()
+                .tell(new EventStream.Subscribe<>(
+                        CompactionCheck.class, actor.getSelf().narrow()));
+    }
+
+    public void onCheck(CompactionCheck check) {
+        lastCheck = check;
+        StableFiles files = replica.stableFiles().orElse(null);
+        if (files == null) {
+            return;
+        }
+        SegmentedLog log = files.log();
+        // Also without a policy, and repeatedly: a leader postpones the truncation while a follower needs the entries.
+        CleaningPlan.lastReplacedIndex(log, files.stableIndex())
+                .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
+        // The files may come from a replica that advanced its log start offset on its own, because its disk was full.
+        replica.advanceLogStartOffset(log.firstStoredOffset());
+        long startOffset = replica.logStartOffset();
+        if (work != null) {
+            return;
+        } else if (log.compacted()
+                .summary()
+                .filter(file -> file.endOffset() <= startOffset)
+                .isPresent()) {
+            await(check.scheduler().delete(log, startOffset));
+        } else {
+            replica.compactionPolicy()
+                    .flatMap(
+                            policy -> CleaningPlan.of(log, policy, files.stableIndex(), startOffset, check.nowMillis()))
+                    .ifPresent(plan -> await(check.scheduler().clean(log, plan)));
+        }
+    }
+
+    private void await(CompletableFuture<Boolean> started) {
+        work = started;
+        actor.pipeToSelf(started, (changed, failure) -> new Finished(changed != null && changed, failure));
+    }
+
+    public void onFinished(Finished finished) {
+        boolean wasCancelled = work != null && work.isCancelled();
+        work = null;
+        Throwable failure = finished.failure();
+        if (finished.changed() && lastCheck != null) {
+            onCheck(lastCheck);
+        } else if (failure != null && !wasCancelled) {
+            LogCorruption.find(failure).ifPresentOrElse(replica::onCorruption, () -> actor.getLog()
+                    .warn("{} cannot compact its log and will retry: {}", replica.id(), failure.toString()));
+        }
+    }
+
+    /** Cancels the queued or running round. Call this when the policy changes or the replica stops. */
+    public void cancel() {
+        if (work != null) {
+            work.cancel(false);
+        }
+    }
+}
