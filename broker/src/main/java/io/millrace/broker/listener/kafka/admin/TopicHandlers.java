@@ -53,6 +53,9 @@ final class TopicHandlers {
     /** Clients retry until a partition has a leader, so a slow election need not delay the other entries. */
     private static final int LEADER_WAIT_MILLIS = 5_000;
 
+    /** The response lists all configs of each topic, so it is much larger than the request. */
+    private static final int CREATIONS_MAX = 10_000;
+
     private static final int DEFAULT = -1;
 
     private final Apis apis;
@@ -66,6 +69,11 @@ final class TopicHandlers {
     }
 
     CompletionStage<CreateTopicsResponseData> createTopics(CreateTopicsRequestData data, KafkaRequest request) {
+        if (data.topics().size() > CREATIONS_MAX) {
+            throw new ApiError.InvalidRequest(
+                            "topics", "has " + data.topics().size() + " entries; send at most " + CREATIONS_MAX)
+                    .asException();
+        }
         Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatableTopic::name);
         return new EntryRunner(request, data.timeoutMs())
                 .run(

@@ -1,0 +1,88 @@
+package io.millrace.broker.listener.kafka.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.ConnectionResources;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.shaded.kafka.common.message.RequestHeaderData;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class EntryRunnerTest {
+    private static final int LONG_TIMEOUT_MILLIS = 3_600_000;
+    private static final List<Integer> ENTRIES =
+            IntStream.range(0, 20_000).boxed().toList();
+
+    private final KafkaRequest request = new KafkaRequest(
+            new RequestHeaderData(),
+            new ConnectionResources(
+                    new ConnectionResources.Factory(
+                            caller -> {
+                                throw new AssertionError("no writes");
+                            },
+                            (caller, account) -> {
+                                throw new AssertionError("no reads");
+                            },
+                            new ResponseMemoryPool(() -> 1)),
+                    RequestContext.anonymous(ConnectionId.UNKNOWN)),
+            new ExceptionMapper(reason -> {})::toApiError,
+            reason -> {});
+
+    @Test
+    void fewEntriesAreInFlightAndResultsKeepTheirOrder() {
+        Deque<Runnable> inFlight = new ArrayDeque<>();
+        var results = new EntryRunner(request, LONG_TIMEOUT_MILLIS)
+                .run(
+                        ENTRIES,
+                        (entry, context) -> CompletableFuture.supplyAsync(() -> entry, inFlight::add),
+                        (entry, error) -> -1);
+
+        assertThat(inFlight).hasSize(EntryRunner.IN_FLIGHT_MAX);
+        while (!inFlight.isEmpty()) {
+            inFlight.removeLast().run();
+            assertThat(inFlight.size()).isLessThanOrEqualTo(EntryRunner.IN_FLIGHT_MAX);
+        }
+        assertThat(results).isCompletedWithValue(ENTRIES);
+    }
+
+    @Test
+    void entriesThatFailAtOnceDoNotOverflowTheStack() {
+        var results = new EntryRunner(request, LONG_TIMEOUT_MILLIS)
+                .change(
+                        ENTRIES,
+                        (entry, context) -> {
+                            throw new ApiError.UnknownTopic("t").asException();
+                        },
+                        (entry, error) -> error.error());
+
+        assertThat(results.toCompletableFuture().join())
+                .hasSameSizeAs(ENTRIES)
+                .containsOnly(Errors.UNKNOWN_TOPIC_OR_PARTITION);
+    }
+
+    /** The remaining time is rounded down, so a timeout of 1 ms ends with the next tick of the clock. */
+    @Test
+    void entryIsNotStartedAfterTheDeadline() {
+        EntryRunner runner = new EntryRunner(request, 1);
+        for (long start = System.nanoTime(); System.nanoTime() == start; ) {
+            Thread.onSpinWait();
+        }
+
+        var results = runner.change(
+                List.of(1),
+                (entry, context) -> CompletableFuture.completedFuture(entry),
+                (entry, error) -> error.error());
+
+        assertThat(results).isCompletedWithValue(List.of(Errors.REQUEST_TIMED_OUT));
+    }
+}

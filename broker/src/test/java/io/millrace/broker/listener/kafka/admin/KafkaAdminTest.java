@@ -1,0 +1,679 @@
+package io.millrace.broker.listener.kafka.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
+
+import io.millrace.broker.TestBroker;
+import io.millrace.broker.api.security.SecurityApi;
+import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
+import io.millrace.shaded.kafka.common.message.AlterConfigsResponseData;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Properties;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterClientQuotasOptions;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.AlterConfigOp.OpType;
+import org.apache.kafka.clients.admin.AlterConfigsOptions;
+import org.apache.kafka.clients.admin.Config;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.ConfigEntry.ConfigSource;
+import org.apache.kafka.clients.admin.CreatePartitionsOptions;
+import org.apache.kafka.clients.admin.CreateTopicsOptions;
+import org.apache.kafka.clients.admin.DescribeConfigsOptions;
+import org.apache.kafka.clients.admin.NewPartitionReassignment;
+import org.apache.kafka.clients.admin.NewPartitions;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.clients.admin.ScramCredentialInfo;
+import org.apache.kafka.clients.admin.ScramMechanism;
+import org.apache.kafka.clients.admin.TopicDescription;
+import org.apache.kafka.clients.admin.UserScramCredentialDeletion;
+import org.apache.kafka.clients.admin.UserScramCredentialUpsertion;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.ElectionType;
+import org.apache.kafka.common.KafkaFuture;
+import org.apache.kafka.common.TopicCollection;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.acl.AccessControlEntry;
+import org.apache.kafka.common.acl.AccessControlEntryFilter;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclBindingFilter;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.ClusterAuthorizationException;
+import org.apache.kafka.common.errors.ElectionNotNeededException;
+import org.apache.kafka.common.errors.InvalidConfigurationException;
+import org.apache.kafka.common.errors.InvalidPartitionsException;
+import org.apache.kafka.common.errors.InvalidReplicaAssignmentException;
+import org.apache.kafka.common.errors.InvalidReplicationFactorException;
+import org.apache.kafka.common.errors.InvalidRequestException;
+import org.apache.kafka.common.errors.InvalidTopicException;
+import org.apache.kafka.common.errors.NoReassignmentInProgressException;
+import org.apache.kafka.common.errors.OffsetOutOfRangeException;
+import org.apache.kafka.common.errors.ResourceNotFoundException;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
+import org.apache.kafka.common.errors.TopicExistsException;
+import org.apache.kafka.common.errors.UnacceptableCredentialException;
+import org.apache.kafka.common.errors.UnknownTopicIdException;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+import org.apache.kafka.common.quota.ClientQuotaAlteration;
+import org.apache.kafka.common.quota.ClientQuotaEntity;
+import org.apache.kafka.common.quota.ClientQuotaFilter;
+import org.apache.kafka.common.quota.ClientQuotaFilterComponent;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourcePatternFilter;
+import org.apache.kafka.common.resource.ResourceType;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.assertj.core.api.AbstractThrowableAssert;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The administrative requests, sent by Kafka's own client to one secure broker. */
+@Tag("slow")
+class KafkaAdminTest {
+    private static final ConfigResource BROKER = new ConfigResource(ConfigResource.Type.BROKER, "1");
+    private static final ConfigResource ALL_BROKERS = new ConfigResource(ConfigResource.Type.BROKER, "");
+    private static final String MILLRACE_RETENTION = "millrace.retention-time";
+    private static final String PASSWORD = "a-long-password";
+
+    private static Path directory;
+    private static TestBroker broker;
+    private static Admin admin;
+
+    @BeforeAll
+    static void start(@TempDir Path temporary) throws Exception {
+        directory = temporary;
+        broker = TestBroker.startSecure(
+                directory,
+                Map.of(
+                        "millrace.security.audit-file",
+                        directory.resolve("audit.log").toString()));
+        admin = Admin.create(properties(TestBroker.ADMIN));
+    }
+
+    @AfterAll
+    static void stop() {
+        admin.close(Duration.ZERO);
+        broker.close();
+    }
+
+    // Topics
+
+    @Test
+    void createdTopicIsVisibleWithItsIdAndConfigs() throws Exception {
+        var created = admin.createTopics(List.of(
+                new NewTopic("defaults", Optional.empty(), Optional.empty())
+                        .configs(Map.of("cleanup.policy", "compact")),
+                new NewTopic("assigned", Map.of(1, List.of(1), 0, List.of(1)))));
+
+        assertThat(created.numPartitions("defaults").get()).isEqualTo(1);
+        assertThat(created.replicationFactor("defaults").get()).isEqualTo(1);
+        assertThat(created.config("defaults").get().entries())
+                .filteredOn(entry -> !entry.isDefault())
+                .extracting(ConfigEntry::name, ConfigEntry::value)
+                .containsExactly(tuple("cleanup.policy", "compact"));
+        assertThat(describe("defaults").topicId())
+                .isEqualTo(created.topicId("defaults").get());
+        assertThat(describe("assigned").partitions()).hasSize(2);
+    }
+
+    @Test
+    void eachInvalidTopicFailsByItself() throws Exception {
+        create("taken");
+        var results = admin.createTopics(List.of(
+                        topic("valid"),
+                        topic("taken"),
+                        topic("bad name"),
+                        new NewTopic("no-partitions", 0, (short) 1),
+                        new NewTopic("no-replicas", 1, (short) 0),
+                        new NewTopic("many-replicas", 1, (short) 2),
+                        new NewTopic("gap", Map.of(1, List.of(1))),
+                        new NewTopic("no-broker", Map.of(0, List.of(9))),
+                        topic("bad-config").configs(Map.of("x".repeat(32_700), "1"))))
+                .values();
+
+        results.get("valid").get();
+        assertFails(results.get("taken"), TopicExistsException.class);
+        assertFails(results.get("bad name"), InvalidTopicException.class);
+        assertFails(results.get("no-partitions"), InvalidPartitionsException.class);
+        assertFails(results.get("no-replicas"), InvalidReplicationFactorException.class);
+        assertFails(results.get("many-replicas"), InvalidReplicationFactorException.class);
+        assertFails(results.get("gap"), InvalidReplicaAssignmentException.class);
+        assertFails(results.get("no-broker"), InvalidReplicaAssignmentException.class);
+        assertFails(results.get("bad-config"), InvalidConfigurationException.class);
+    }
+
+    @Test
+    void validateOnlyValidatesAndChangesNothing() throws Exception {
+        ConfigResource topic = create("unchanged");
+        var creation = new CreateTopicsOptions().validateOnly(true);
+        var alteration = new AlterConfigsOptions().validateOnly(true);
+
+        assertThat(admin.createTopics(List.of(new NewTopic("never", 3, (short) 1)), creation)
+                        .numPartitions("never")
+                        .get())
+                .isEqualTo(3);
+        assertFails(admin.createTopics(List.of(topic("unchanged")), creation).all(), TopicExistsException.class);
+        admin.createPartitions(
+                        Map.of("unchanged", NewPartitions.increaseTo(2)),
+                        new CreatePartitionsOptions().validateOnly(true))
+                .all()
+                .get();
+        admin.incrementalAlterConfigs(
+                        Map.of(
+                                topic,
+                                List.of(set("retention.ms", "5")),
+                                BROKER,
+                                List.of(set(MILLRACE_RETENTION, "1h"))),
+                        alteration)
+                .all()
+                .get();
+        assertFails(
+                admin.incrementalAlterConfigs(Map.of(topic, List.of(set("retention.ms", "x"))), alteration)
+                        .all(),
+                InvalidConfigurationException.class);
+        admin.alterClientQuotas(
+                        List.of(quota(user("never"), "producer_byte_rate", 5.0)),
+                        new AlterClientQuotasOptions().validateOnly(true))
+                .all()
+                .get();
+
+        assertThat(admin.listTopics().names().get()).doesNotContain("never");
+        assertThat(describe("unchanged").partitions()).hasSize(1);
+        assertThat(overrides(topic)).isEmpty();
+        assertThat(configs(BROKER).get(MILLRACE_RETENTION).isDefault()).isTrue();
+        assertThat(quotas(ClientQuotaFilter.all())).doesNotContainKey(user("never"));
+        assertThat(Files.readString(directory.resolve("audit.log")))
+                .contains("unchanged")
+                .doesNotContain("never");
+    }
+
+    @Test
+    void oldIdDoesNotDeleteARecreatedTopic() throws Exception {
+        Uuid first =
+                admin.createTopics(List.of(topic("reborn"))).topicId("reborn").get();
+        admin.deleteTopics(List.of("reborn")).all().get();
+        assertFails(admin.deleteTopics(List.of("reborn")).all(), UnknownTopicOrPartitionException.class);
+        Uuid second =
+                admin.createTopics(List.of(topic("reborn"))).topicId("reborn").get();
+
+        assertFails(deleteById(admin, first), UnknownTopicIdException.class);
+        assertFails(deleteById(admin, new Uuid(1, second.getLeastSignificantBits())), UnknownTopicIdException.class);
+        deleteById(admin, second).get();
+        assertThat(admin.listTopics().names().get()).doesNotContain("reborn");
+    }
+
+    @Test
+    void partitionCountCanOnlyGrow() throws Exception {
+        create("growing");
+
+        admin.createPartitions(Map.of("growing", NewPartitions.increaseTo(2, List.of(List.of(1)))))
+                .all()
+                .get();
+
+        assertThat(describe("growing").partitions()).hasSize(2);
+        assertFails(
+                admin.createPartitions(Map.of("growing", NewPartitions.increaseTo(2)))
+                        .all(),
+                InvalidPartitionsException.class);
+        assertFails(
+                admin.createPartitions(Map.of("growing", NewPartitions.increaseTo(4, List.of(List.of(1)))))
+                        .all(),
+                InvalidReplicaAssignmentException.class);
+    }
+
+    @Test
+    void recordsAreCountedInLogDirsAndCanBeDeleted() throws Exception {
+        create("trimmed");
+        var partition = new TopicPartition("trimmed", 0);
+        try (var producer =
+                new KafkaProducer<>(properties(TestBroker.ADMIN), new StringSerializer(), new StringSerializer())) {
+            for (String value : List.of("a", "b", "c")) {
+                producer.send(new ProducerRecord<>("trimmed", value)).get();
+            }
+        }
+
+        var dirs = admin.describeLogDirs(List.of(1)).allDescriptions().get().get(1);
+        assertThat(dirs.get(broker.settings().dataDir().toString())
+                        .replicaInfos()
+                        .get(partition)
+                        .size())
+                .isPositive();
+        assertThat(admin.deleteRecords(Map.of(partition, RecordsToDelete.beforeOffset(2)))
+                        .lowWatermarks()
+                        .get(partition)
+                        .get()
+                        .lowWatermark())
+                .isEqualTo(2);
+        assertFails(
+                admin.deleteRecords(Map.of(partition, RecordsToDelete.beforeOffset(4)))
+                        .all(),
+                OffsetOutOfRangeException.class);
+    }
+
+    @Test
+    void electionsAndReassignmentsFailPerPartition() throws Exception {
+        admin.createTopics(List.of(new NewTopic("placed", 4, (short) 1))).all().get();
+        List<TopicPartition> partitions = IntStream.range(0, 5)
+                .mapToObj(i -> new TopicPartition("placed", i))
+                .toList();
+
+        var elected = admin.electLeaders(ElectionType.PREFERRED, Set.copyOf(partitions))
+                .partitions()
+                .get();
+        assertThat(elected.get(partitions.get(0))).containsInstanceOf(ElectionNotNeededException.class);
+        assertThat(elected.get(partitions.get(4))).containsInstanceOf(UnknownTopicOrPartitionException.class);
+        assertThat(admin.electLeaders(ElectionType.PREFERRED, null).partitions().get())
+                .doesNotContainKey(partitions.get(0));
+        assertFails(
+                admin.electLeaders(ElectionType.UNCLEAN, Set.of(partitions.get(0)))
+                        .all(),
+                InvalidRequestException.class);
+
+        var moved = admin.alterPartitionReassignments(Map.of(
+                        partitions.get(0), to(1),
+                        partitions.get(1), to(9),
+                        partitions.get(2), Optional.empty(),
+                        partitions.get(4), to(1)))
+                .values();
+        moved.get(partitions.get(0)).get();
+        assertFails(moved.get(partitions.get(1)), InvalidReplicaAssignmentException.class);
+        assertFails(moved.get(partitions.get(2)), NoReassignmentInProgressException.class);
+        assertFails(moved.get(partitions.get(4)), UnknownTopicOrPartitionException.class);
+        assertThat(admin.listPartitionReassignments().reassignments().get()).isEmpty();
+    }
+
+    // Configs
+
+    @Test
+    void topicConfigsAreAlteredIncrementally() throws Exception {
+        ConfigResource topic = create("incremental");
+
+        alter(topic, set("retention.ms", "5000"), op("cleanup.policy", "compact", OpType.APPEND))
+                .get();
+        assertThat(overrides(topic).get("cleanup.policy").split(",", -1))
+                .containsExactlyInAnyOrder("compact", "delete");
+        ConfigEntry retention = configs(topic).get("retention.ms");
+        assertThat(retention.type()).isEqualTo(ConfigEntry.ConfigType.LONG);
+        assertThat(retention.documentation()).isNotEmpty();
+        assertThat(retention.synonyms())
+                .extracting(ConfigEntry.ConfigSynonym::source)
+                .containsExactly(ConfigSource.DYNAMIC_TOPIC_CONFIG, ConfigSource.DEFAULT_CONFIG);
+
+        alter(topic, op("retention.ms", null, OpType.DELETE), op("cleanup.policy", "delete", OpType.SUBTRACT))
+                .get();
+        assertThat(overrides(topic)).isEqualTo(Map.of("cleanup.policy", "compact"));
+        assertFails(alter(topic, op("retention.ms", "1", OpType.APPEND)), InvalidConfigurationException.class);
+        assertFails(
+                alter(topic, set("retention.ms", "1"), op("retention.ms", null, OpType.DELETE)),
+                InvalidRequestException.class);
+    }
+
+    /** Kafka's current client no longer has this request, but librdkafka and kafkajs send it. */
+    @Test
+    void alterConfigsReplacesAllOverrides() throws Exception {
+        ConfigResource topic = create("replaced");
+        alter(topic, set("retention.ms", "5000")).get();
+        var resource = new AlterConfigsRequestData.AlterConfigsResource()
+                .setResourceType(topic.type().id())
+                .setResourceName(topic.name());
+        resource.configs()
+                .add(new AlterConfigsRequestData.AlterableConfig()
+                        .setName("segment.ms")
+                        .setValue("7000"));
+        var request = new AlterConfigsRequestData();
+        request.resources().add(resource);
+
+        try (var client = new KafkaTestClient(broker.sslContext(Optional.of(broker.issueClient(TestBroker.ADMIN)))
+                .getSocketFactory()
+                .createSocket("127.0.0.1", broker.clientPort()))) {
+            var response = client.call(request, 0, AlterConfigsResponseData.class);
+            assertThat(response.responses().get(0).errorCode()).isZero();
+        }
+        assertThat(overrides(topic)).isEqualTo(Map.of("segment.ms", "7000"));
+    }
+
+    @Test
+    void brokerSettingsAppearUnderKafkasNames() throws Exception {
+        alter(ALL_BROKERS, set("millrace.default-partitions", "2")).get();
+        alter(BROKER, set("millrace.default-partitions", "5")).get();
+        Config configs = configs(BROKER);
+        Config clusterWide = configs(ALL_BROKERS);
+        // kafka-reassign-partitions deletes the throttles after every reassignment.
+        for (ConfigResource scope : List.of(BROKER, ALL_BROKERS)) {
+            alter(
+                            scope,
+                            op("millrace.default-partitions", null, OpType.DELETE),
+                            op("leader.replication.throttled.rate", null, OpType.DELETE))
+                    .get();
+        }
+
+        assertThat(configs.get("num.partitions").value()).isEqualTo("5");
+        assertThat(configs.get("millrace.default-partitions").synonyms())
+                .extracting(ConfigEntry.ConfigSynonym::value, ConfigEntry.ConfigSynonym::source)
+                .containsExactly(
+                        tuple("5", ConfigSource.DYNAMIC_BROKER_CONFIG),
+                        tuple("2", ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG));
+        assertThat(clusterWide.entries()).extracting(ConfigEntry::value).containsExactly("2");
+        assertThat(configs.entries())
+                .filteredOn(ConfigEntry::isSensitive)
+                .isNotEmpty()
+                .allMatch(entry -> entry.value() == null);
+        assertThat(configs.entries())
+                .filteredOn(entry ->
+                        entry.documentation() != null && entry.documentation().equals("A fixed value."))
+                .as("an alias of a setting that does not exist would be among them")
+                .hasSize(6);
+        assertThat(configs(BROKER).get("num.partitions").isDefault()).isTrue();
+        assertFails(alter(BROKER, set("log.retention.ms", "1")), InvalidConfigurationException.class)
+                .hasMessageContaining(MILLRACE_RETENTION);
+        assertThat(configs(new ConfigResource(ConfigResource.Type.GROUP, "any")).entries())
+                .isEmpty();
+    }
+
+    // ACLs, quotas and credentials
+
+    @Test
+    void aclFiltersMatchAsInKafka() throws Exception {
+        AclBinding literal = allow("reader", AclOperation.READ, ResourceType.TOPIC, "logs-a", PatternType.LITERAL);
+        AclBinding prefixed = allow("reader", AclOperation.WRITE, ResourceType.TOPIC, "logs-", PatternType.PREFIXED);
+        AclBinding wildcard = allow("reader", AclOperation.DESCRIBE, ResourceType.TOPIC, "*", PatternType.LITERAL);
+        AclBinding cluster = onCluster("reader", AclOperation.DESCRIBE);
+        AclBinding token =
+                allow("reader", AclOperation.DESCRIBE, ResourceType.DELEGATION_TOKEN, "t", PatternType.LITERAL);
+        AclBinding action = onCluster("reader", AclOperation.CLUSTER_ACTION);
+
+        var created = admin.createAcls(List.of(literal, token, prefixed, wildcard, cluster, action))
+                .values();
+
+        assertFails(created.get(token), InvalidRequestException.class).hasMessageContaining("DELEGATION_TOKEN");
+        assertFails(created.get(action), InvalidRequestException.class).hasMessageContaining("CLUSTER_ACTION");
+        assertThat(acls(filter("reader", "logs-a", PatternType.MATCH)))
+                .containsExactlyInAnyOrder(literal, prefixed, wildcard);
+        assertThat(acls(filter("reader", "logs-", PatternType.ANY))).containsExactly(prefixed);
+        assertThat(acls(filter("reader", null, PatternType.LITERAL)))
+                .containsExactlyInAnyOrder(literal, wildcard, cluster);
+        assertThat(admin.deleteAcls(List.of(filter("reader", "logs-b", PatternType.MATCH), cluster.toFilter()))
+                        .all()
+                        .get())
+                .containsExactlyInAnyOrder(prefixed, wildcard, cluster);
+        assertThat(acls(filter("reader", null, PatternType.ANY))).containsExactly(literal);
+    }
+
+    @Test
+    void moreAclsThanFitIntoOneChangeAreCreatedAndDeleted() throws Exception {
+        List<AclBinding> rules = IntStream.rangeClosed(0, SecurityApi.ACLS_PER_REQUEST_MAX)
+                .mapToObj(i -> allow("many", AclOperation.READ, ResourceType.GROUP, "g" + i, PatternType.LITERAL))
+                .toList();
+        AclBindingFilter all = filter("many", null, PatternType.ANY);
+
+        admin.createAcls(rules).all().get();
+
+        assertThat(admin.deleteAcls(List.of(all)).all().get()).hasSameSizeAs(rules);
+        assertThat(acls(all)).isEmpty();
+    }
+
+    @Test
+    void quotasExistForUsersAndTheDefaultUser() throws Exception {
+        var client = new ClientQuotaEntity(Map.of(ClientQuotaEntity.CLIENT_ID, "c"));
+        var results = admin.alterClientQuotas(List.of(
+                        quota(user("limited"), "producer_byte_rate", 1_000.0),
+                        quota(user(null), "consumer_byte_rate", 1e12),
+                        quota(client, "producer_byte_rate", 1.0),
+                        quota(user("cpu"), "request_percentage", 1.0),
+                        quota(user("zero"), "producer_byte_rate", 0.0)))
+                .values();
+
+        assertFails(results.get(client), InvalidRequestException.class).hasMessageContaining("client-id");
+        assertFails(results.get(user("cpu")), InvalidRequestException.class).hasMessageContaining("request_percentage");
+        assertFails(results.get(user("zero")), InvalidRequestException.class);
+        assertThat(quotas(only(ClientQuotaFilterComponent.ofEntity("user", "limited"))))
+                .isEqualTo(Map.of(user("limited"), Map.of("producer_byte_rate", 1_000.0)));
+        assertThat(quotas(only(ClientQuotaFilterComponent.ofDefaultEntity("user"))))
+                .isEqualTo(Map.of(user(null), Map.of("consumer_byte_rate", 1e12)));
+        assertThat(quotas(only(ClientQuotaFilterComponent.ofEntityType("client-id"))))
+                .isEmpty();
+
+        admin.alterClientQuotas(List.of(quota(user("limited"), "producer_byte_rate", null)))
+                .all()
+                .get();
+        assertThat(quotas(only(ClientQuotaFilterComponent.ofEntityType("user"))))
+                .containsOnlyKeys(user(null));
+    }
+
+    @Test
+    void scramCredentialAlsoWorksAsAPlainPassword() throws Exception {
+        upsert(admin, "carol", ScramMechanism.SCRAM_SHA_512, 4_096).get();
+        assertThat(identityStatus("carol")).isEqualTo(200);
+        upsert(admin, "carol", ScramMechanism.SCRAM_SHA_256, 5_000).get();
+        assertThat(admin.describeUserScramCredentials()
+                        .description("carol")
+                        .get()
+                        .credentialInfos())
+                .containsExactly(
+                        new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 5_000),
+                        new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4_096));
+        assertFails(upsert(admin, "carol", ScramMechanism.SCRAM_SHA_256, 1), UnacceptableCredentialException.class);
+
+        deleteCredential("carol", ScramMechanism.SCRAM_SHA_256).get();
+        assertFails(deleteCredential("carol", ScramMechanism.SCRAM_SHA_256), ResourceNotFoundException.class);
+        deleteCredential("carol", ScramMechanism.SCRAM_SHA_512).get();
+        assertFails(
+                admin.describeUserScramCredentials(List.of("carol")).description("carol"),
+                ResourceNotFoundException.class);
+    }
+
+    @Test
+    void operatorCannotSetTheCredentialOfASuperUser() throws Exception {
+        admin.createAcls(List.of(onCluster("operator", AclOperation.ALTER)))
+                .all()
+                .get();
+        try (Admin operator = Admin.create(properties("operator"))) {
+            upsert(operator, "dave", ScramMechanism.SCRAM_SHA_256, 4_096).get();
+            assertFails(
+                    upsert(operator, TestBroker.ADMIN, ScramMechanism.SCRAM_SHA_256, 4_096),
+                    ClusterAuthorizationException.class);
+        }
+    }
+
+    @Test
+    void everyRequestIsDeniedWithoutItsRight() throws Exception {
+        ConfigResource topic = create("guarded");
+        Uuid hidden =
+                admin.createTopics(List.of(topic("hidden"))).topicId("hidden").get();
+        var partition = new TopicPartition("guarded", 0);
+        AclBinding describe =
+                allow("mallory", AclOperation.DESCRIBE, ResourceType.TOPIC, "guarded", PatternType.LITERAL);
+        admin.createAcls(List.of(describe)).all().get();
+
+        try (Admin mallory = Admin.create(properties("mallory"))) {
+            assertFails(deleteById(mallory, hidden), TopicAuthorizationException.class)
+                    .hasMessageNotContaining("hidden");
+            List.<KafkaFuture<?>>of(
+                            mallory.createTopics(List.of(topic("forbidden"))).all(),
+                            mallory.createTopics(
+                                            List.of(topic("forbidden")), new CreateTopicsOptions().validateOnly(true))
+                                    .all(),
+                            mallory.deleteTopics(List.of("guarded")).all(),
+                            deleteById(mallory, describe("guarded").topicId()),
+                            mallory.createPartitions(Map.of("guarded", NewPartitions.increaseTo(2)))
+                                    .all(),
+                            mallory.deleteRecords(Map.of(partition, RecordsToDelete.beforeOffset(0)))
+                                    .all(),
+                            mallory.describeConfigs(List.of(topic)).all(),
+                            mallory.incrementalAlterConfigs(Map.of(topic, List.of(set("retention.ms", "1"))))
+                                    .all())
+                    .forEach(result -> assertFails(result, TopicAuthorizationException.class));
+            var quota = List.of(quota(user("mallory"), "producer_byte_rate", 1.0));
+            List.<KafkaFuture<?>>of(
+                            mallory.describeConfigs(List.of(BROKER)).all(),
+                            mallory.incrementalAlterConfigs(Map.of(BROKER, List.of(set(MILLRACE_RETENTION, "1h"))))
+                                    .all(),
+                            mallory.describeLogDirs(List.of(1)).allDescriptions(),
+                            mallory.electLeaders(ElectionType.PREFERRED, Set.of(partition))
+                                    .all(),
+                            mallory.electLeaders(ElectionType.PREFERRED, null).all(),
+                            mallory.alterPartitionReassignments(Map.of(partition, to(1)))
+                                    .all(),
+                            mallory.listPartitionReassignments().reassignments(),
+                            mallory.describeAcls(AclBindingFilter.ANY).values(),
+                            mallory.createAcls(List.of(onCluster("mallory", AclOperation.ALL)))
+                                    .all(),
+                            mallory.deleteAcls(List.of(describe.toFilter())).all(),
+                            mallory.describeClientQuotas(ClientQuotaFilter.all())
+                                    .entities(),
+                            mallory.alterClientQuotas(quota).all(),
+                            mallory.alterClientQuotas(quota, new AlterClientQuotasOptions().validateOnly(true))
+                                    .all(),
+                            mallory.describeUserScramCredentials().all(),
+                            upsert(mallory, "mallory", ScramMechanism.SCRAM_SHA_256, 4_096))
+                    .forEach(result -> assertFails(result, ClusterAuthorizationException.class));
+        }
+    }
+
+    /** Returns the properties of a client that authenticates with a certificate. */
+    private static Properties properties(String user) throws IOException {
+        Path files = Files.createTempDirectory(directory, user);
+        Path certificate = files.resolve("client.crt");
+        Path key = files.resolve("client.key");
+        broker.issueClient(user).write(certificate, key);
+        Properties properties = KafkaTestClient.properties(broker.clientPort());
+        properties.putAll(Map.of(
+                "security.protocol",
+                "SSL",
+                "ssl.truststore.type",
+                "PEM",
+                "ssl.truststore.location",
+                broker.settings().security().tls().orElseThrow().ca().toString(),
+                "ssl.keystore.type",
+                "PEM",
+                "ssl.keystore.key",
+                Files.readString(key),
+                "ssl.keystore.certificate.chain",
+                Files.readString(certificate)));
+        return properties;
+    }
+
+    private static AbstractThrowableAssert<?, ?> assertFails(KafkaFuture<?> result, Class<? extends Exception> type) {
+        return assertThatThrownBy(result::get).cause().isExactlyInstanceOf(type);
+    }
+
+    private static NewTopic topic(String name) {
+        return new NewTopic(name, 1, (short) 1);
+    }
+
+    private static ConfigResource create(String name) throws Exception {
+        admin.createTopics(List.of(topic(name))).all().get();
+        return new ConfigResource(ConfigResource.Type.TOPIC, name);
+    }
+
+    private static TopicDescription describe(String name) throws Exception {
+        return admin.describeTopics(List.of(name)).allTopicNames().get().get(name);
+    }
+
+    private static KafkaFuture<Void> deleteById(Admin client, Uuid id) {
+        return client.deleteTopics(TopicCollection.ofTopicIds(List.of(id))).all();
+    }
+
+    private static Optional<NewPartitionReassignment> to(int brokerId) {
+        return Optional.of(new NewPartitionReassignment(List.of(brokerId)));
+    }
+
+    private static Config configs(ConfigResource resource) throws Exception {
+        var options = new DescribeConfigsOptions().includeSynonyms(true).includeDocumentation(true);
+        return admin.describeConfigs(List.of(resource), options).all().get().get(resource);
+    }
+
+    private static Map<String, String> overrides(ConfigResource topic) throws Exception {
+        return configs(topic).entries().stream()
+                .filter(entry -> entry.source() == ConfigSource.DYNAMIC_TOPIC_CONFIG)
+                .collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));
+    }
+
+    private static KafkaFuture<Void> alter(ConfigResource resource, AlterConfigOp... operations) {
+        return admin.incrementalAlterConfigs(Map.of(resource, List.of(operations)))
+                .all();
+    }
+
+    private static AlterConfigOp set(String name, String value) {
+        return op(name, value, OpType.SET);
+    }
+
+    private static AlterConfigOp op(String name, @Nullable String value, OpType type) {
+        return new AlterConfigOp(new ConfigEntry(name, value), type);
+    }
+
+    private static AclBinding allow(
+            String user, AclOperation operation, ResourceType type, String name, PatternType pattern) {
+        return new AclBinding(
+                new ResourcePattern(type, name, pattern),
+                new AccessControlEntry("User:" + user, "*", operation, AclPermissionType.ALLOW));
+    }
+
+    private static AclBinding onCluster(String user, AclOperation operation) {
+        return allow(user, operation, ResourceType.CLUSTER, "kafka-cluster", PatternType.LITERAL);
+    }
+
+    private static AclBindingFilter filter(String user, @Nullable String name, PatternType pattern) {
+        return new AclBindingFilter(
+                new ResourcePatternFilter(ResourceType.ANY, name, pattern),
+                new AccessControlEntryFilter("User:" + user, null, AclOperation.ANY, AclPermissionType.ANY));
+    }
+
+    private static Collection<AclBinding> acls(AclBindingFilter filter) throws Exception {
+        return admin.describeAcls(filter).values().get();
+    }
+
+    private static ClientQuotaEntity user(@Nullable String name) {
+        return new ClientQuotaEntity(Collections.singletonMap(ClientQuotaEntity.USER, name));
+    }
+
+    private static ClientQuotaAlteration quota(ClientQuotaEntity entity, String key, @Nullable Double value) {
+        return new ClientQuotaAlteration(entity, List.of(new ClientQuotaAlteration.Op(key, value)));
+    }
+
+    private static ClientQuotaFilter only(ClientQuotaFilterComponent component) {
+        return ClientQuotaFilter.containsOnly(List.of(component));
+    }
+
+    private static Map<ClientQuotaEntity, Map<String, Double>> quotas(ClientQuotaFilter filter) throws Exception {
+        return admin.describeClientQuotas(filter).entities().get();
+    }
+
+    private static KafkaFuture<Void> upsert(Admin client, String user, ScramMechanism mechanism, int iterations) {
+        var credential =
+                new UserScramCredentialUpsertion(user, new ScramCredentialInfo(mechanism, iterations), PASSWORD);
+        return client.alterUserScramCredentials(List.of(credential)).all();
+    }
+
+    private static KafkaFuture<Void> deleteCredential(String user, ScramMechanism mechanism) {
+        return admin.alterUserScramCredentials(List.of(new UserScramCredentialDeletion(user, mechanism)))
+                .all();
+    }
+
+    private static int identityStatus(String user) throws Exception {
+        return broker.http("GET", "/api/v1/identity", Optional.of(TestBroker.basic(user, PASSWORD)), Optional.empty())
+                .statusCode();
+    }
+}
