@@ -71,7 +71,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
         List<ClientProtocol> protocols = List.of(
                 new GrpcServer(system, live, apis, readiness::isReady),
                 new NativeProtocol(apis, live.get(), system.executionContext()),
-                new KafkaProtocol(apis, live, system.executionContext()));
+                new KafkaProtocol(apis, live, system.executionContext(), meters));
         registerMeters(meters, protocols);
         clients.connections().setQuota(apis.quotas().connections());
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);

@@ -2,6 +2,7 @@ package io.millrace.broker.security;
 
 import io.millrace.broker.error.ApiException;
 import io.millrace.protocol.security.Principal;
+import java.util.OptionalLong;
 
 /** The result of authentication: an identity that stays valid until its credentials expire or change. Thread-safe. */
 public interface Session {
@@ -32,6 +33,11 @@ public interface Session {
      * @throws ApiException SESSION_EXPIRED if they are not
      */
     void checkValid();
+
+    /** Returns the time until the credentials expire, or empty if the client cannot renew them on its connection. */
+    default OptionalLong remainingMillis() {
+        return OptionalLong.empty();
+    }
 
     /** Returns whether {@link #checkValid} passes. */
     default boolean isValid() {

@@ -19,7 +19,8 @@ import java.util.UUID;
  * @param users the users that have a password, by name
  * @param quotas the quotas by principal; {@link Principal#ANY_USER} has the default quota
  * @param initialized whether the initial users have been created, which happens once per cluster
- * @param recentChanges the ids of the latest changes, oldest first, so that a retried change is applied only once
+ * @param recentChanges the ids of the first change and of the latest ones, oldest first, so that a retried change is
+ *     applied only once
  */
 public record SecurityMetadata(
         NavigableMap<String, User> users,
@@ -53,6 +54,14 @@ public record SecurityMetadata(
             NavigableMap<Principal, Quota> quotas,
             boolean initialized) {
         this(users, acls, quotas, initialized, List.of());
+    }
+
+    /**
+     * Returns a value that all brokers share and that no client can learn: the random id of the first change. It is
+     * empty only if there has never been a user.
+     */
+    public String secret() {
+        return recentChanges.isEmpty() ? "" : recentChanges.get(0).toString();
     }
 
     public Optional<User> user(String name) {

@@ -131,7 +131,7 @@ final class SecurityRules {
         List<UUID> recent = new ArrayList<>(before.recentChanges());
         recent.add(id);
         if (recent.size() > SecurityMetadata.RECENT_CHANGES_MAX) {
-            recent.remove(0);
+            recent.remove(1); // The first id is the cluster's secret.
         }
         return new SecurityMetadata(users, acls, quotas, initialized, recent);
     }

@@ -210,7 +210,7 @@ class SecurityRulesTest {
     }
 
     @Test
-    void onlyTheLatestChangeIdsAreKept() {
+    void onlyTheFirstAndTheLatestChangeIdsAreKept() {
         int changes = SecurityMetadata.RECENT_CHANGES_MAX + 1;
         for (int i = 1; i <= changes; i++) {
             apply(new UUID(0, i), connections("alice", i));
@@ -218,8 +218,9 @@ class SecurityRulesTest {
 
         assertThat(metadata.security().recentChanges())
                 .hasSize(changes - 1)
-                .startsWith(new UUID(0, 2))
+                .startsWith(new UUID(0, 1), new UUID(0, 3))
                 .endsWith(new UUID(0, changes));
+        assertThat(metadata.security().secret()).isEqualTo(new UUID(0, 1).toString());
     }
 
     @Test

@@ -128,6 +128,50 @@ public record ScramCredential(
         return MessageDigest.isEqual(base64.decode(candidate.storedKey), base64.decode(storedKey));
     }
 
+    /** Returns a credential that no password matches. Its salt depends only on the mechanism and the seed. */
+    public static ScramCredential decoy(ScramMechanism mechanism, String seed) {
+        Base64.Encoder base64 = Base64.getEncoder();
+        byte[] salt = Arrays.copyOf(hash(mechanism, seed.getBytes(UTF_8)), SALT_BYTES);
+        String key = base64.encodeToString(new byte[mechanism.keyBytes()]);
+        return new ScramCredential(mechanism, ITERATIONS, base64.encodeToString(salt), key, key);
+    }
+
+    /** Returns whether a SCRAM client has proved that it knows the password. The comparison takes constant time. */
+    public boolean matchesProof(byte[] authMessage, byte[] clientProof) {
+        byte[] clientKey = sign(storedKey, authMessage);
+        if (clientProof.length != clientKey.length) {
+            return false;
+        }
+        for (int i = 0; i < clientKey.length; i++) {
+            clientKey[i] ^= clientProof[i];
+        }
+        return MessageDigest.isEqual(
+                hash(mechanism, clientKey), Base64.getDecoder().decode(storedKey));
+    }
+
+    /** Returns the signature with which a SCRAM server proves that it has this credential. */
+    public byte[] serverSignature(byte[] authMessage) {
+        return sign(serverKey, authMessage);
+    }
+
+    private byte[] sign(String key, byte[] message) {
+        try {
+            Mac mac = Mac.getInstance(mechanism.macAlgorithm());
+            mac.init(new SecretKeySpec(Base64.getDecoder().decode(key), mechanism.macAlgorithm()));
+            return mac.doFinal(message);
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException("this JVM does not support " + mechanism.mechanismName(), e);
+        }
+    }
+
+    private static byte[] hash(ScramMechanism mechanism, byte[] bytes) {
+        try {
+            return MessageDigest.getInstance(mechanism.hashAlgorithm()).digest(bytes);
+        } catch (GeneralSecurityException e) {
+            throw new IllegalStateException("this JVM does not support " + mechanism.mechanismName(), e);
+        }
+    }
+
     /** Returns the form of RFC 5803: {@code MECHANISM$ITERATIONS:SALT$STORED_KEY:SERVER_KEY}. */
     public String encode() {
         return mechanism.mechanismName() + "$" + iterations + ":" + salt + "$" + storedKey + ":" + serverKey;

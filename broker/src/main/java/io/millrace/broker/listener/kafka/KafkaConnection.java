@@ -1,10 +1,8 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.listener.kafka.request.KafkaErrors;
-import io.millrace.broker.listener.kafka.sasl.KafkaSession;
+import io.millrace.broker.listener.kafka.sasl.KafkaAuthenticator;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
-import io.millrace.broker.listener.net.ConnectionAuthenticator;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.broker.security.Session;
@@ -22,6 +20,8 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -54,8 +54,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     private final Channel channel;
     private final ClientConnection connection;
     private final KafkaService service;
-    private final ConnectionAuthenticator authenticator;
-    private final KafkaSession session = new KafkaSession();
+    private final KafkaAuthenticator authenticator;
     private final ReceiveMemoryPool.Account memory;
     private final BoundedFrameDecoder decoder;
     private final FrameWriter responses;
@@ -79,7 +78,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         this.channel = channel;
         this.connection = connection;
         this.service = service;
-        this.authenticator = new ConnectionAuthenticator(service.authenticator(), connection, channel.eventLoop());
+        this.authenticator = new KafkaAuthenticator(service.authenticator(), service.errors(), connection, this::admit);
         this.memory = connection.receiveMemory().open(connection.remoteAddress().getAddress(), this::onEvicted);
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(),
@@ -87,7 +86,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
                 this::frameBytesMax,
                 BoundedFrameDecoder.OversizePolicy.CLOSE);
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
-        this.dispatcher = new KafkaDispatcher(service, connection, session, memory, responses);
+        this.dispatcher = new KafkaDispatcher(service, connection, authenticator, memory, responses);
         this.requests = new FrameQueue(
                 service.queues(), dispatcher::dispatch, () -> EventLoops.run(channel.eventLoop(), this::proceed));
         this.saslOptional = !service.authenticator().isEnabled()
@@ -101,7 +100,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
 
     /** An untrusted client can send only small requests, and remains subject to the handshake deadline. */
     private boolean isTrusted() {
-        return saslOptional || session.isAuthenticated();
+        return saslOptional || authenticator.isAuthenticated();
     }
 
     private int frameBytesMax() {
@@ -124,11 +123,17 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     /** Returns false if the request must wait. Otherwise it has started, or the connection is closed. */
     private boolean tryStart(ByteBuffer frame) {
         int bytes = frame.remaining();
-        if (bytes < HEADER_BYTES_MIN) {
+        short key = bytes < HEADER_BYTES_MIN ? -1 : frame.getShort(0);
+        InFlight oldest = inFlight.peek();
+        if (oldest != null && (key != ApiKeys.PRODUCE.id || oldest.key() != key)) {
+            return false;
+        }
+        if (authenticator.expectsRawToken()) {
+            key = ApiKeys.SASL_AUTHENTICATE.id;
+        } else if (bytes < HEADER_BYTES_MIN) {
             dispatcher.fail(CloseCause.PROTOCOL_ERROR, "it sent a Kafka request of only " + bytes + " bytes");
             return true;
         }
-        short key = frame.getShort(0);
         if (key != ApiKeys.PRODUCE.id && bytes > service.requestBytesMax()) {
             dispatcher.fail(
                     CloseCause.PROTOCOL_ERROR,
@@ -136,16 +141,11 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
                             + " (millrace.max-request-size)");
             return true;
         }
-        InFlight oldest = inFlight.peek();
-        if (oldest != null && (key != ApiKeys.PRODUCE.id || oldest.key() != key)) {
-            return false;
-        }
-        if (!session.isAuthenticated() && key != ApiKeys.API_VERSIONS.id) {
+        if (authenticator.needsAuthenticationFor(key)) {
             authenticateWithoutSasl();
             return false;
         }
-        if (session.isAuthenticated() && !session.isValid()) {
-            dispatcher.fail(CloseCause.NOT_AUTHENTICATED, "its session has expired");
+        if (!authenticator.permits(key)) {
             return true;
         }
         return enqueue(frame, new InFlight(key, bytes, isTrusted()));
@@ -178,30 +178,23 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    /** Identifies the client by its certificate, or as anonymous if security is off. */
-    private void authenticateWithoutSasl() {
-        if (authenticating) {
-            return;
-        }
-        authenticating = true;
-        authenticator.authenticate("", new ConnectionAuthenticator.Caller() {
-            @Override
-            public void onAuthenticated(Session authenticated) {
-                // Later, because the request may not be stored as waiting yet.
-                EventLoops.submit(channel.eventLoop(), () -> {
-                    session.set(authenticated);
-                    proceed();
-                });
-            }
+    /** Counts an authenticated connection against its principal's quota. Thread-safe. */
+    private CompletionStage<Void> admit(Session session) {
+        return CompletableFuture.runAsync(
+                () -> {
+                    if (channel.isOpen()) {
+                        connection.countFor(session.principal());
+                        connection.handshakeCompleted();
+                    }
+                },
+                channel.eventLoop());
+    }
 
-            @Override
-            public void onRejected(Throwable cause) {
-                dispatcher.fail(
-                        CloseCause.NOT_AUTHENTICATED,
-                        "it sent a Kafka request without SASL: "
-                                + KafkaErrors.message(service.errors().toApiError(cause)));
-            }
-        });
+    private void authenticateWithoutSasl() {
+        if (!authenticating) {
+            authenticating = true;
+            var unused = authenticator.authenticateWithoutSasl().thenRunAsync(this::proceed, channel.eventLoop());
+        }
     }
 
     private void onResponsesWritten(int count) {

@@ -7,11 +7,12 @@ import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.broker.listener.kafka.sasl.KafkaSession;
+import io.millrace.broker.listener.kafka.sasl.KafkaAuthenticator;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.broker.listener.net.ResponseFrame;
+import io.millrace.broker.observability.metrics.KafkaApiMeters;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
@@ -26,6 +27,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -45,6 +47,7 @@ final class KafkaDispatcher {
 
     private final KafkaService service;
     private final ClientConnection connection;
+    private final KafkaAuthenticator authenticator;
     private final ReceiveMemoryPool.Account memory;
     private final ResponseSequencer responses;
     private final ConnectionResources resources;
@@ -60,11 +63,12 @@ final class KafkaDispatcher {
     KafkaDispatcher(
             KafkaService service,
             ClientConnection connection,
-            KafkaSession session,
+            KafkaAuthenticator authenticator,
             ReceiveMemoryPool.Account memory,
             FrameWriter writer) {
         this.service = service;
         this.connection = connection;
+        this.authenticator = authenticator;
         this.memory = memory;
         this.responses = new ResponseSequencer(response -> {
             if (failed) {
@@ -74,7 +78,9 @@ final class KafkaDispatcher {
             }
         });
         this.resources = new ConnectionResources(
-                service.resources(), RequestContext.of(session, new ConnectionId(connection.remoteAddress())));
+                service.resources(),
+                RequestContext.of(authenticator.session(), new ConnectionId(connection.remoteAddress())));
+        authenticator.register(connectionHandlers);
         VersionNegotiation.register(connectionHandlers, service.handlers());
     }
 
@@ -107,9 +113,18 @@ final class KafkaDispatcher {
         fail(CloseCause.INTERNAL_ERROR, "a Kafka request failed unexpectedly");
     }
 
-    /** Handles a frame of at least {@link KafkaConnection#HEADER_BYTES_MIN} bytes. Does not throw. */
+    /** Handles a raw SASL token, or a request of at least {@link KafkaConnection#HEADER_BYTES_MIN} bytes. Does not throw. */
     void dispatch(ByteBuffer frame) {
         ResponseSequencer.Slot slot = responses.reserve();
+        if (authenticator.expectsRawToken()) {
+            var unused = authenticator.onRawToken(frame).whenComplete((token, thrown) -> {
+                if (thrown != null) {
+                    failed = true; // The authenticator closes the connection.
+                }
+                send(slot, thrown == null ? ResponseEncoder.Encoded.of(ByteBuffer.wrap(token)) : null, () -> {});
+            });
+            return;
+        }
         short keyId = frame.getShort(0);
         short version = frame.getShort(Short.BYTES);
         if (failed || (disconnected && keyId != ApiKeys.PRODUCE.id)) {
@@ -175,8 +190,14 @@ final class KafkaDispatcher {
             AbstractRequest body,
             long heapBytes,
             ResponseSequencer.Slot slot) {
-        KafkaRequest request = new KafkaRequest(
-                header, resources, service.errors()::toApiError, reason -> fail(CloseCause.REQUEST_FAILED, reason));
+        long startNanos = System.nanoTime();
+        KafkaApiMeters meters = service.meters().apply(api.key());
+        Function<Throwable, ApiError> errors = thrown -> {
+            meters.recordError();
+            return service.errors().toApiError(thrown);
+        };
+        KafkaRequest request =
+                new KafkaRequest(header, resources, errors, reason -> fail(CloseCause.REQUEST_FAILED, reason));
         if (heapBytes >= CHARGED_REQUEST_BYTES_MIN) {
             if (!charge(heapBytes) && !disconnected) {
                 send(slot, null, () -> {});
@@ -203,6 +224,7 @@ final class KafkaDispatcher {
             } catch (RuntimeException | OutOfMemoryError e) {
                 onUnexpected(e);
             }
+            meters.recordRequest(System.nanoTime() - startNanos);
             send(slot, encoded, request::markResponseWritten);
         });
     }

@@ -11,6 +11,8 @@ import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.OpenConnections;
+import io.millrace.broker.observability.metrics.ClientPortMeters;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import java.util.concurrent.CompletionStage;
@@ -28,17 +30,19 @@ public final class KafkaProtocol implements ClientProtocol {
     private final OpenConnections connections = new OpenConnections();
 
     /** Creates the protocol. The executor parses the requests and runs their handlers. */
-    public KafkaProtocol(Apis apis, LiveSettings live, Executor executor) {
+    public KafkaProtocol(Apis apis, LiveSettings live, Executor executor, ClientPortMeters meters) {
         this(new KafkaService(
                 handlers(apis, live, executor),
                 apis.authenticator(),
                 apis.errors(),
                 new ConnectionResources.Factory(apis.produce()::open, apis.fetch()::open, apis.responseMemory()),
+                key -> meters.kafkaApi(key.name),
                 new FrameQueue.Shared(
                         executor, live.get().clientListener().limits().receiveBytesMax()),
                 live.get().clientListener().inFlightRequestsMax(),
                 live.get().clientListener().connectionBytesMax() / CONNECTION_BYTES_DIVISOR,
                 live.get().requestBytesMax()));
+        meters.kafkaApi(ApiKeys.API_VERSIONS.name); // The other series appear with their first request.
     }
 
     KafkaProtocol(KafkaService service) {

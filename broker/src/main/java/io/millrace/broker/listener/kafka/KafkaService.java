@@ -4,7 +4,10 @@ import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.broker.observability.metrics.KafkaApiMeters;
 import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import java.util.function.Function;
 
 /**
  * What all Kafka connections of a broker share.
@@ -18,6 +21,7 @@ record KafkaService(
         Authenticator authenticator,
         ExceptionMapper errors,
         ConnectionResources.Factory resources,
+        Function<ApiKeys, KafkaApiMeters> meters,
         FrameQueue.Shared queues,
         int inFlightMax,
         long inFlightBytesMax,

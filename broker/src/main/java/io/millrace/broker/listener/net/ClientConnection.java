@@ -92,7 +92,7 @@ public final class ClientConnection {
      *
      * @throws io.millrace.broker.error.ApiException QUOTA_EXCEEDED if the principal may have no more connections
      */
-    void countFor(Principal principal) {
+    public void countFor(Principal principal) {
         ConnectionQuota quota = registry.quota();
         if (quota == null) {
             return;

@@ -5,6 +5,8 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 
@@ -13,6 +15,8 @@ public final class ClientPortMeters {
     private final MeterRegistry registry;
     /** Micrometer holds the source of a counter only weakly. */
     private final List<LongSupplier> counterSources = new ArrayList<>();
+
+    private final Map<String, KafkaApiMeters> kafkaApis = new ConcurrentHashMap<>();
 
     ClientPortMeters(MeterRegistry registry) {
         this.registry = registry;
@@ -31,6 +35,11 @@ public final class ClientPortMeters {
                 .description("Client connections that the broker rejected or closed, for each cause.")
                 .tag("cause", cause)
                 .register(registry);
+    }
+
+    /** Returns the meters of a Kafka API, and registers them on first use. */
+    public KafkaApiMeters kafkaApi(String api) {
+        return kafkaApis.computeIfAbsent(api, name -> new KafkaApiMeters(registry, name));
     }
 
     public void registerReceiveMemory(LongSupplier bytes) {

@@ -1,6 +1,8 @@
 package io.millrace.broker.security.authentication;
 
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.security.Session;
+import io.millrace.protocol.security.ScramMechanism;
 import java.net.InetSocketAddress;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -34,6 +36,15 @@ public interface Authenticator {
      *     BROKER_NOT_READY, or with SESSION_EXPIRED if the certificate has expired since the TLS handshake.
      */
     CompletionStage<Session> authenticate(String authorization, Optional<SSLSession> tls, InetSocketAddress client);
+
+    /**
+     * Starts a SCRAM exchange.
+     *
+     * @throws io.millrace.broker.error.ApiException BROKER_NOT_READY, or SECURITY_DISABLED if there are no users
+     */
+    default ScramChallenge startScram(ScramMechanism mechanism, String user, InetSocketAddress client) {
+        throw new ApiError.SecurityDisabled().asException();
+    }
 
     /** Returns whether clients must authenticate. */
     default boolean isEnabled() {

@@ -8,6 +8,7 @@ import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.security.ScramMechanism;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.X509Certificate;
@@ -135,17 +136,51 @@ public final class ClusterAuthenticator implements Authenticator {
         }
         Basic basic = parsed.get();
         return attempt(basic.user(), PasswordVerifier.MECHANISM, client, () -> {
-            sources.requireMetadata().run();
-            if (!sources.metadata().get().initialized()
-                    && !settings.initialUsers().isEmpty()) {
-                throw new ApiError.BrokerNotReady(List.of("the initial users have not been created")).asException();
-            }
+            requireUsers();
             if (basic.user().length() > Principal.NAME_LENGTH_MAX
                     || basic.password().length() > ScramCredential.PASSWORD_LENGTH_MAX) {
                 throw invalid("the user name or password is too long");
             }
             return passwords.verify(basic.user(), basic.password(), client.getAddress());
         });
+    }
+
+    private void requireUsers() {
+        sources.requireMetadata().run();
+        if (!sources.metadata().get().initialized() && !settings.initialUsers().isEmpty()) {
+            throw new ApiError.BrokerNotReady(List.of("the initial users have not been created")).asException();
+        }
+    }
+
+    @Override
+    public ScramChallenge startScram(ScramMechanism mechanism, String user, InetSocketAddress client) {
+        requireUsers();
+        ScramCredential credential = passwords.credentialOrDecoy(user, mechanism);
+        return new ScramChallenge() {
+            @Override
+            public String salt() {
+                return credential.salt();
+            }
+
+            @Override
+            public int iterations() {
+                return credential.iterations();
+            }
+
+            @Override
+            public CompletionStage<Session> verify(byte[] authMessage, byte[] clientProof) {
+                return attempt(
+                        user,
+                        PasswordVerifier.MECHANISM,
+                        client,
+                        () -> passwords.verifyProof(user, credential, authMessage, clientProof, client.getAddress()));
+            }
+
+            @Override
+            public byte[] serverSignature(byte[] authMessage) {
+                return credential.serverSignature(authMessage);
+            }
+        };
     }
 
     /** Parses credentials as in RFC 7617, with UTF-8. */

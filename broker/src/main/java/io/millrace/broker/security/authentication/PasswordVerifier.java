@@ -15,6 +15,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
@@ -58,8 +59,35 @@ final class PasswordVerifier {
         if (cached.isPresent()) {
             return CompletableFuture.completedFuture(cached.get());
         }
+        return submit(client, key, () -> check(user, password, key));
+    }
+
+    /**
+     * Returns the credential for a SCRAM exchange. An unknown user gets a decoy that no password matches. Like a real
+     * salt, its salt is the same on all brokers and cannot be predicted.
+     */
+    ScramCredential credentialOrDecoy(String user, ScramMechanism mechanism) {
+        SecurityMetadata security = metadata.get();
+        ScramCredential absent = ScramCredential.decoy(mechanism, security.secret() + " " + user);
+        return credentialOf(user, mechanism, security).orElse(absent);
+    }
+
+    /** Checks the proof of a SCRAM exchange. A failure is delayed like that of a password. */
+    CompletionStage<Session> verifyProof(
+            String user, ScramCredential credential, byte[] authMessage, byte[] proof, InetAddress client) {
+        return submit(client, UUID.randomUUID().toString(), () -> {
+            Function<SecurityMetadata, Optional<ScramCredential>> stored =
+                    security -> credentialOf(user, credential.mechanism(), security);
+            return credential.matchesProof(authMessage, proof)
+                            && stored.apply(metadata.get()).equals(Optional.of(credential))
+                    ? CompletableFuture.completedFuture(new PasswordSession(user, credential, stored))
+                    : failureDelay.get().thenCompose(elapsed -> CompletableFuture.failedFuture(wrongPassword()));
+        });
+    }
+
+    private CompletionStage<Session> submit(InetAddress client, String key, Supplier<CompletionStage<Session>> check) {
         try {
-            return attempts.submit(client, key, () -> check(user, password, key));
+            return attempts.submit(client, key, check);
         } catch (ApiException queueFull) {
             // This error also shows that the password is not in the cache, so it must not be faster.
             return failureDelay.get().thenCompose(elapsed -> CompletableFuture.failedFuture(queueFull));
@@ -78,8 +106,7 @@ final class PasswordVerifier {
                     // The user may have been created or changed through another broker just before the attempt.
                     Optional<ScramCredential> current = credentialOf(user, metadata.get());
                     return (current.equals(checked) ? Optional.<Session>empty() : match(user, password, current, key))
-                            .orElseThrow(() ->
-                                    new ApiError.NotAuthenticated("the user name or password is wrong").asException());
+                            .orElseThrow(PasswordVerifier::wrongPassword);
                 },
                 executor);
     }
@@ -87,7 +114,8 @@ final class PasswordVerifier {
     private Optional<Session> match(String user, String password, Optional<ScramCredential> stored, String key) {
         boolean matches = stored.orElse(decoy).matches(password);
         return stored.filter(credential -> matches)
-                .map(credential -> cache.put(key, new PasswordSession(Principal.user(user), credential)));
+                .map(credential -> cache.put(
+                        key, new PasswordSession(user, credential, security -> credentialOf(user, security))));
     }
 
     private static Optional<ScramCredential> credentialOf(String user, SecurityMetadata security) {
@@ -95,16 +123,28 @@ final class PasswordVerifier {
                 .flatMap(found -> found.credentials().values().stream().findFirst());
     }
 
+    private static Optional<ScramCredential> credentialOf(
+            String user, ScramMechanism mechanism, SecurityMetadata security) {
+        return security.user(user).map(found -> found.credentials().get(mechanism));
+    }
+
+    private static ApiException wrongPassword() {
+        return new ApiError.NotAuthenticated("the user name or password is wrong").asException();
+    }
+
     /** A session that is valid while the user's stored credential is unchanged. */
     private final class PasswordSession implements Session {
         private final Principal principal;
         private final ScramCredential credential;
+        private final Function<SecurityMetadata, Optional<ScramCredential>> stored;
 
         /** Weak, so that idle sessions do not retain old versions of the metadata. */
         private volatile WeakReference<SecurityMetadata> validIn = new WeakReference<>(null);
 
-        PasswordSession(Principal principal, ScramCredential credential) {
-            this.principal = principal;
+        PasswordSession(
+                String user, ScramCredential credential, Function<SecurityMetadata, Optional<ScramCredential>> stored) {
+            this.principal = Principal.user(user);
+            this.stored = stored;
             this.credential = credential;
         }
 
@@ -122,7 +162,7 @@ final class PasswordVerifier {
         public void checkValid() {
             SecurityMetadata current = metadata.get();
             if (!validIn.refersTo(current)) {
-                if (!credentialOf(principal.name(), current).equals(Optional.of(credential))) {
+                if (!stored.apply(current).equals(Optional.of(credential))) {
                     throw new ApiError.SessionExpired("the user was deleted or the password was changed").asException();
                 }
                 validIn = new WeakReference<>(current);

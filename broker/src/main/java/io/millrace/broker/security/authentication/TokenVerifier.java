@@ -23,6 +23,7 @@ import java.time.Instant;
 import java.util.Date;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -172,6 +173,11 @@ final class TokenVerifier {
         @Override
         public String mechanism() {
             return MECHANISM;
+        }
+
+        @Override
+        public OptionalLong remainingMillis() {
+            return OptionalLong.of(expiryMillis - wallClockMillis.getAsLong());
         }
 
         @Override

@@ -7,16 +7,12 @@ import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
+import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.ProduceStreamResponse;
-import io.netty.buffer.ByteBuf;
-import io.netty.buffer.ByteBufUtil;
-import io.netty.buffer.Unpooled;
-import io.netty.channel.ChannelOutboundBuffer;
-import io.netty.channel.embedded.EmbeddedChannel;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
@@ -28,7 +24,6 @@ import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 
 /** The native protocol on in-memory channels with virtual time. The test runs the dispatcher and completes requests. */
 final class EmbeddedNativeServer implements NativeService {
@@ -109,7 +104,7 @@ final class EmbeddedNativeServer implements NativeService {
     }
 
     /** Dispatches and completes requests until there are no more. */
-    void respond(Client client) {
+    void respond(EmbeddedClient client) {
         do {
             dispatch();
             runAll(completions);
@@ -123,8 +118,8 @@ final class EmbeddedNativeServer implements NativeService {
         }
     }
 
-    Client connect() {
-        Client client = new Client();
+    EmbeddedClient connect() {
+        EmbeddedClient client = new EmbeddedClient();
         client.freezeTime();
         registry.accept(client, new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), List.of(protocol));
         return client;
@@ -135,42 +130,5 @@ final class EmbeddedNativeServer implements NativeService {
                 .putInt(message.getSerializedSize())
                 .put(message.toByteArray())
                 .array();
-    }
-
-    /** One connection. */
-    static final class Client extends EmbeddedChannel {
-        private final ByteBuf received = Unpooled.buffer();
-        /** Whether the socket accepts no more data. */
-        boolean socketFull;
-
-        @Override
-        protected void doWrite(ChannelOutboundBuffer pending) throws Exception {
-            if (!socketFull) {
-                super.doWrite(pending);
-            }
-        }
-
-        /** Delivers the parts in one read. */
-        void send(byte[]... parts) {
-            writeInbound(Unpooled.copiedBuffer(parts));
-        }
-
-        void elapse(Duration time) {
-            advanceTimeBy(time.toNanos(), TimeUnit.NANOSECONDS);
-            runPendingTasks();
-        }
-
-        /** Returns the unconsumed output of the broker. */
-        ByteBuf received() {
-            for (ByteBuf chunk = readOutbound(); chunk != null; chunk = readOutbound()) {
-                received.writeBytes(chunk);
-                chunk.release();
-            }
-            return received;
-        }
-
-        byte[] receiveFrame() {
-            return ByteBufUtil.getBytes(received().readSlice(received.readInt()));
-        }
     }
 }

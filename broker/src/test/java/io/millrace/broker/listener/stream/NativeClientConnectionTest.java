@@ -12,9 +12,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.FrameWriter;
-import io.millrace.broker.listener.stream.EmbeddedNativeServer.Client;
 import io.millrace.broker.security.authentication.ManualAuthenticator;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
@@ -43,13 +43,13 @@ class NativeClientConnectionTest {
     private static final byte[] MAGIC = "MLRC".getBytes(US_ASCII);
 
     private final EmbeddedNativeServer server = new EmbeddedNativeServer();
-    private final List<Client> clients = new ArrayList<>();
+    private final List<EmbeddedClient> clients = new ArrayList<>();
 
     @AfterEach
     void closingReleasesEverything() {
         clients.forEach(client -> client.close().syncUninterruptibly());
         clients.forEach(server::respond);
-        clients.forEach(Client::finishAndReleaseAll);
+        clients.forEach(EmbeddedClient::finishAndReleaseAll);
         assertThat(server.openSessions).isZero();
         assertThat(server.unreleasedResponses).isZero();
         assertThat(server.queues.bytes()).hasValue(0);
@@ -58,7 +58,7 @@ class NativeClientConnectionTest {
 
     @Test
     void handshakeMayArriveByteByByteAndNegotiatesTheVersion() throws IOException {
-        Client client = connect();
+        EmbeddedClient client = connect();
         for (byte[] part :
                 List.of(MAGIC, frame(handshake("ProduceStream").setVersion(7).build()))) {
             for (byte next : part) {
@@ -82,7 +82,7 @@ class NativeClientConnectionTest {
     }
 
     private void assertRejected(NativeHandshakeRequest.Builder handshake, ErrorReason reason) throws IOException {
-        Client client = connect();
+        EmbeddedClient client = connect();
         client.send(MAGIC, frame(handshake.build()), produce(1, 0));
         server.respond(client);
         assertThat(handshakeResponse(client).getError().getReason()).isEqualTo(reason);
@@ -92,14 +92,14 @@ class NativeClientConnectionTest {
 
     @Test
     void clientWithoutHandshakeIsDisconnected() {
-        Client client = connect();
+        EmbeddedClient client = connect();
         client.send(MAGIC);
         assertClosedAfter(client, RECEIVE_TIMEOUT, CloseCause.HANDSHAKE_TIMEOUT);
     }
 
     @Test
     void clientStalledInMiddleOfRequestIsDisconnected() throws IOException {
-        Client client = open("ProduceStream");
+        EmbeddedClient client = open("ProduceStream");
         client.elapse(RECEIVE_TIMEOUT.multipliedBy(10)); // an idle client is not stalled
         client.send(Arrays.copyOf(produce(1, 1_000), 100));
         assertClosedAfter(client, RECEIVE_TIMEOUT, CloseCause.RECEIVE_TIMEOUT);
@@ -107,7 +107,7 @@ class NativeClientConnectionTest {
 
     @Test
     void connectionIsIdleOnlyWithoutRequestsInFlight() throws IOException {
-        Client client = open("ProduceStream");
+        EmbeddedClient client = open("ProduceStream");
         client.send(produce(1, 0));
         client.elapse(IDLE_TIMEOUT.multipliedBy(2));
         server.respond(client);
@@ -121,7 +121,7 @@ class NativeClientConnectionTest {
                     .send(ByteBuffer.allocate(4).putInt(REQUEST_BYTES_MAX).array());
         }
         assertThat(receiveBytes()).isZero();
-        Client honest = open("ProduceStream");
+        EmbeddedClient honest = open("ProduceStream");
         honest.send(produce(1, 1 << 20));
         server.respond(honest);
         assertThat(response(honest).hasError()).isFalse();
@@ -129,7 +129,7 @@ class NativeClientConnectionTest {
 
     @Test
     void requestsBeyondTheInFlightLimitWaitAndKeepTheirOrder() throws IOException {
-        Client client = open("ProduceStream");
+        EmbeddedClient client = open("ProduceStream");
         client.send(LongStream.range(0, 100).mapToObj(id -> produce(id, 0)).toArray(byte[][]::new));
         client.send(produce(100, 0));
         server.dispatch();
@@ -149,11 +149,11 @@ class NativeClientConnectionTest {
     void requestsThatWaitForTheDispatcherAreBounded() throws IOException {
         int bytes = REQUEST_BYTES_MAX - 50;
         for (int i = 0; i < MEMORY_BYTES / FrameQueue.BYTES_FULL; i++) {
-            Client client = open("ProduceStream");
+            EmbeddedClient client = open("ProduceStream");
             client.send(produce(1, bytes), produce(2, bytes));
             assertThat(client.config().isAutoRead()).isFalse();
         }
-        Client late = open("ProduceStream");
+        EmbeddedClient late = open("ProduceStream");
         late.send(produce(3, 0));
         ProduceStreamResponse rejected = response(late);
         assertThat(rejected.getCorrelationId()).isEqualTo(3);
@@ -166,7 +166,7 @@ class NativeClientConnectionTest {
 
     @Test
     void malformedRequestClosesTheConnectionBeforeLaterRequestsAreHandled() throws IOException {
-        Client client = open("ProduceStream");
+        EmbeddedClient client = open("ProduceStream");
         client.send(produce(1, 0), new byte[] {0, 0, 0, 1, -1}, produce(2, 0));
         server.respond(client);
         assertThat(server.handled).containsExactly(1L);
@@ -175,7 +175,7 @@ class NativeClientConnectionTest {
 
     @Test
     void requestWithTooManyElementsGetsAnErrorAndTheConnectionStaysOpen() throws IOException {
-        Client client = open("ProduceStream");
+        EmbeddedClient client = open("ProduceStream");
         ProduceStreamRequest.Builder request = ProduceStreamRequest.newBuilder().setCorrelationId(7);
         request.getRequestBuilder()
                 .getRecordsBuilder()
@@ -190,7 +190,7 @@ class NativeClientConnectionTest {
 
     @Test
     void slowClientGetsAllResponsesAndTheirMemoryIsReleasedWhenWritten() throws IOException {
-        Client client = open("FetchStream");
+        EmbeddedClient client = open("FetchStream");
         client.socketFull = true;
         for (int id = 0; id < IN_FLIGHT_MAX; id++) {
             client.send(fetch(id, 60_000));
@@ -214,7 +214,7 @@ class NativeClientConnectionTest {
 
     @Test
     void clientThatDoesNotReadIsDisconnected() throws IOException {
-        Client client = open("FetchStream");
+        EmbeddedClient client = open("FetchStream");
         client.socketFull = true;
         client.send(fetch(1, 10), fetch(2, 10));
         server.respond(client);
@@ -224,8 +224,8 @@ class NativeClientConnectionTest {
 
     @Test
     void drainFinishesProducesInFlightAndRejectsNewOnes() throws IOException {
-        Client producer = open("ProduceStream");
-        Client consumer = open("FetchStream");
+        EmbeddedClient producer = open("ProduceStream");
+        EmbeddedClient consumer = open("FetchStream");
         producer.send(produce(1, 0));
         consumer.send(fetch(1, 0));
         server.dispatch();
@@ -245,12 +245,12 @@ class NativeClientConnectionTest {
     void pipelinedRequestsWaitForAuthentication() throws IOException {
         ManualAuthenticator authenticator = new ManualAuthenticator();
         server.authenticator = authenticator;
-        Client rejected = connect();
+        EmbeddedClient rejected = connect();
         rejected.send(
                 MAGIC, frame(handshake("ProduceStream").setAuthorization("bad").build()), produce(1, 0));
         server.dispatch();
         authenticator.reject(new ApiError.NotAuthenticated("wrong"));
-        Client accepted = connect();
+        EmbeddedClient accepted = connect();
         accepted.send(
                 MAGIC, frame(handshake("ProduceStream").setAuthorization("good").build()), produce(2, 0));
         authenticator.accept();
@@ -267,9 +267,9 @@ class NativeClientConnectionTest {
     void expiredSessionEndsTheConnectionAfterTheResponsesInFlight() throws IOException {
         ManualAuthenticator authenticator = new ManualAuthenticator();
         server.authenticator = authenticator;
-        Client busy = connect();
-        Client idle = connect();
-        for (Client client : List.of(busy, idle)) {
+        EmbeddedClient busy = connect();
+        EmbeddedClient idle = connect();
+        for (EmbeddedClient client : List.of(busy, idle)) {
             client.send(MAGIC, frame(handshake("ProduceStream").build()));
             authenticator.accept();
             assertThat(handshakeResponse(client).hasError()).isFalse();
@@ -287,7 +287,7 @@ class NativeClientConnectionTest {
         assertThat(idle.isOpen()).isFalse();
     }
 
-    private void assertClosedAfter(Client client, Duration timeout, CloseCause cause) {
+    private void assertClosedAfter(EmbeddedClient client, Duration timeout, CloseCause cause) {
         client.elapse(timeout.minusMillis(1));
         assertThat(client.isOpen()).isTrue();
         client.elapse(Duration.ofMillis(1));
@@ -299,14 +299,14 @@ class NativeClientConnectionTest {
         return server.registry.receiveMemory().bytes();
     }
 
-    private Client connect() {
-        Client client = server.connect();
+    private EmbeddedClient connect() {
+        EmbeddedClient client = server.connect();
         clients.add(client);
         return client;
     }
 
-    private Client open(String method) throws IOException {
-        Client client = connect();
+    private EmbeddedClient open(String method) throws IOException {
+        EmbeddedClient client = connect();
         client.send(MAGIC, frame(handshake(method).setClusterId("own").build()));
         assertThat(handshakeResponse(client).hasError()).isFalse();
         return client;
@@ -316,12 +316,12 @@ class NativeClientConnectionTest {
         return NativeHandshakeRequest.newBuilder().setVersion(1).setMethod(method);
     }
 
-    private static NativeHandshakeResponse handshakeResponse(Client client) throws IOException {
+    private static NativeHandshakeResponse handshakeResponse(EmbeddedClient client) throws IOException {
         assertThat(client.received().readSlice(4).toString(US_ASCII)).isEqualTo("MLRC");
         return NativeHandshakeResponse.parseFrom(client.receiveFrame());
     }
 
-    private static ProduceStreamResponse response(Client client) throws IOException {
+    private static ProduceStreamResponse response(EmbeddedClient client) throws IOException {
         return ProduceStreamResponse.parseFrom(client.receiveFrame());
     }
 

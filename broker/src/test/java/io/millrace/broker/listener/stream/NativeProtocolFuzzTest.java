@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.broker.listener.net.CloseCause;
-import io.millrace.broker.listener.stream.EmbeddedNativeServer.Client;
+import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.protocol.NativeHandshake;
 import io.millrace.protocol.v1.NativeHandshakeResponse;
 import java.io.IOException;
@@ -18,7 +18,7 @@ class NativeProtocolFuzzTest {
     @FuzzTest(maxDuration = "1m")
     void anyInputIsServedOrRejectedAndLeaksNothing(byte[] input) throws IOException {
         EmbeddedNativeServer server = new EmbeddedNativeServer();
-        Client client = server.connect();
+        EmbeddedClient client = server.connect();
         int readBytes = input.length == 0 ? 1 : 1 + Byte.toUnsignedInt(input[0]);
         for (int from = 1; from < input.length && client.isOpen(); from += readBytes) {
             client.send(Arrays.copyOfRange(input, from, Math.min(input.length, from + readBytes)));

@@ -6,14 +6,14 @@ import io.millrace.protocol.security.Principal;
 import org.jspecify.annotations.Nullable;
 
 /** The identity of a Kafka connection. Re-authentication replaces its credentials. Thread-safe. */
-public final class KafkaSession implements Session {
+final class KafkaSession implements Session {
     private volatile @Nullable Session current;
 
-    public boolean isAuthenticated() {
+    boolean isAuthenticated() {
         return current != null;
     }
 
-    public void set(Session authenticated) {
+    void set(Session authenticated) {
         current = authenticated;
     }
 

@@ -1,4 +1,7 @@
-/** The authentication of Kafka connections, with SASL or a client certificate. Start with {@code KafkaSession}. */
+/**
+ * The authentication of Kafka connections, with SASL or a client certificate.
+ * Start with {@code KafkaAuthenticator}.
+ */
 @NullMarked
 package io.millrace.broker.listener.kafka.sasl;
 

@@ -1,0 +1,64 @@
+package io.millrace.broker.listener.kafka.sasl;
+
+import io.millrace.broker.security.Session;
+import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.protocol.security.ScramMechanism;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** The supported SASL mechanisms. PLAIN and OAUTHBEARER are translated to an HTTP {@code Authorization} header. */
+final class SaslMechanisms {
+    static final List<String> NAMES = List.of("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER");
+
+    private static final Pattern PLAIN = Pattern.compile("([^\\x00]*)\\x00([^\\x00:]+)\\x00([^\\x00]+)");
+    private static final Pattern BEARER = Pattern.compile("\\x01auth=((?i:bearer) [^\\x01]+)\\x01");
+
+    private SaslMechanisms() {}
+
+    /** Starts one of the mechanisms in {@link #NAMES}. */
+    static SaslExchange start(String name, Authenticator authenticator, InetSocketAddress client) {
+        Function<String, CompletionStage<Session>> check =
+                authorization -> authenticator.authenticate(authorization, Optional.empty(), client);
+        return switch (name) {
+            case "PLAIN" -> message -> plain(message, check);
+            case "SCRAM-SHA-256" -> new ScramExchange(authenticator, ScramMechanism.SCRAM_SHA_256, client);
+            case "SCRAM-SHA-512" -> new ScramExchange(authenticator, ScramMechanism.SCRAM_SHA_512, client);
+            case "OAUTHBEARER" -> message -> bearer(Gs2Message.parse(message), check);
+            default -> throw new IllegalArgumentException(name);
+        };
+    }
+
+    /** RFC 4616. */
+    private static CompletionStage<SaslExchange.Step> plain(
+            String message, Function<String, CompletionStage<Session>> check) {
+        Matcher fields = PLAIN.matcher(message);
+        if (!fields.matches()) {
+            throw SaslExchange.invalid("the PLAIN message must have a user name without a colon, and a password");
+        }
+        SaslExchange.requireOwnIdentity(fields.group(1), fields.group(2));
+        byte[] credentials = (fields.group(2) + ":" + fields.group(3)).getBytes(StandardCharsets.UTF_8);
+        return check.apply("Basic " + Base64.getEncoder().encodeToString(credentials))
+                .thenApply(session -> new SaslExchange.Step("", session));
+    }
+
+    /** RFC 7628. Extensions are ignored. An invalid token fails at once, without the RFC's error challenge. */
+    private static CompletionStage<SaslExchange.Step> bearer(
+            Gs2Message message, Function<String, CompletionStage<Session>> check) {
+        Matcher auth = BEARER.matcher(message.body());
+        if (!auth.find()) {
+            throw SaslExchange.invalid("the OAUTHBEARER message has no bearer token");
+        }
+        return check.apply(auth.group(1)).thenApply(session -> {
+            SaslExchange.requireOwnIdentity(
+                    message.authorizationId(), session.principal().name());
+            return new SaslExchange.Step("", session);
+        });
+    }
+}

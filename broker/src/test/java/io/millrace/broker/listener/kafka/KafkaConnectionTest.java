@@ -1,0 +1,498 @@
+package io.millrace.broker.listener.kafka;
+
+import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.IDLE_TIMEOUT;
+import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.IN_FLIGHT_MAX;
+import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.MEMORY_BYTES;
+import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.RECEIVE_TIMEOUT;
+import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.REQUEST_BYTES_MAX;
+import static io.millrace.broker.listener.kafka.KafkaTestClient.encode;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.broker.TestBroker;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.RecordChunks;
+import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.broker.listener.net.EmbeddedClient;
+import io.millrace.broker.security.Session;
+import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.shaded.kafka.common.errors.RetriableException;
+import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
+import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData;
+import io.millrace.shaded.kafka.common.message.FetchRequestData;
+import io.millrace.shaded.kafka.common.message.FetchResponseData;
+import io.millrace.shaded.kafka.common.message.JoinGroupRequestData;
+import io.millrace.shaded.kafka.common.message.MetadataRequestData;
+import io.millrace.shaded.kafka.common.message.MetadataResponseData;
+import io.millrace.shaded.kafka.common.message.ProduceRequestData;
+import io.millrace.shaded.kafka.common.message.ProduceResponseData;
+import io.millrace.shaded.kafka.common.message.SaslAuthenticateRequestData;
+import io.millrace.shaded.kafka.common.message.SaslHandshakeRequestData;
+import io.millrace.shaded.kafka.common.message.SaslHandshakeResponseData;
+import io.millrace.shaded.kafka.common.message.SyncGroupRequestData;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.record.MemoryRecords;
+import io.netty.buffer.Unpooled;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** One Kafka connection with virtual time. */
+class KafkaConnectionTest {
+    private static final Authenticator REJECTS_ALL = (authorization, tls, address) ->
+            CompletableFuture.failedFuture(new ApiError.NotAuthenticated("wrong").asException());
+
+    private EmbeddedKafkaServer server = new EmbeddedKafkaServer(Authenticator.DISABLED);
+    private EmbeddedClient client = server.connect();
+
+    @AfterEach
+    void nothingLeaks() {
+        var unused = client.close();
+        server.run(client);
+        server.calls.forEach(EmbeddedKafkaServer.Call::succeed);
+        server.run(client);
+        assertThat(server.unwrittenResponses).isZero();
+        assertThat(server.queues.bytes()).hasValue(0);
+        assertThat(server.registry.receiveMemory().bytes()).isZero();
+        client.finishAndReleaseAll();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"PRI ", "MLRC", "GET ", "POST", "\026\003\001\002", "\0\0\0\0"})
+    void otherProtocolsAreNotDetectedAsKafka(String prefix) {
+        assertThat(server.protocol.matches(Unpooled.copiedBuffer(prefix, StandardCharsets.US_ASCII)))
+                .isFalse();
+    }
+
+    @Test
+    void produceIsAdvertisedFromVersionZeroSoThatLibrdkafkaCompresses() {
+        send(encode(new ApiVersionsRequestData(), 3, 1));
+
+        var apis = receive(ApiVersionsResponseData.class, ApiKeys.API_VERSIONS, 3, 1)
+                .apiKeys();
+        assertThat(apis.find(ApiKeys.PRODUCE.id).minVersion()).isZero();
+        assertThat(apis.find(ApiKeys.METADATA.id).minVersion()).isOne();
+        assertThat(apis.find(ApiKeys.VOTE.id)).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2})
+    void oldProduceVersionGetsAnErrorWithoutAnOffset(int version) {
+        // No client id, acks=1, a timeout, and three bytes for partition 5 of topic "t".
+        send(frame("0000 000" + version
+                + " 00000007 ffff 0001 00000064 00000001 000174 00000001 00000005 00000003 aabbcc"));
+
+        String appendTime = version >= 2 ? "ffffffffffffffff" : "";
+        String throttleTime = version >= 1 ? "00000000" : "";
+        assertThat(client.receiveFrame())
+                .isEqualTo(hex("00000007 00000001 000174 00000001 00000005 0023 ffffffffffffffff" + appendTime
+                        + throttleTime));
+        assertThat(server.calls).isEmpty();
+    }
+
+    @Test
+    void apiVersionsThatIsTooNewGetsTheSupportedRangeInVersionZero() {
+        send(frame("0012 0063 00000001 deadbeef"));
+
+        var response = receive(ApiVersionsResponseData.class, ApiKeys.API_VERSIONS, 0, 1);
+        assertThat(response.errorCode()).isEqualTo(Errors.UNSUPPORTED_VERSION.code());
+        assertThat(response.apiKeys().find(ApiKeys.API_VERSIONS.id).maxVersion())
+                .isEqualTo((short) 4);
+        assertThat(client.isOpen()).isTrue();
+    }
+
+    @Test
+    void knownVersionThatWasNotAdvertisedGetsAnError() {
+        send(encode(metadata(1), 0, 1));
+
+        assertThat(receive(MetadataResponseData.class, ApiKeys.METADATA, 0, 1)
+                        .topics()
+                        .find("t")
+                        .errorCode())
+                .isEqualTo(Errors.UNSUPPORTED_VERSION.code());
+        assertThat(server.calls).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "7fff 0000 00000001 ffff", // an unknown key
+                "0034 0000 00000001 ffff 00", // an API that is not implemented
+                "0003 0063 00000001 ffff", // a version that is too new
+                "0003 ffff 00000001 ffff", // a negative version
+                "0003 0001 00000001", // a truncated header
+                "0003 0001 00000001 7fff 00", // a client id that is longer than the frame
+                "0003 0001 00000001 ffff 7fffffff", // an array that is longer than the frame
+                "0003 0009 00000001 ffff 01 00 ffffffff07", // a huge tagged field
+                "0003 0009 00000001 ffff 01 00 ffffffff0f", // a tagged field with a negative size
+                "0000 0002 00000001 ffff 0000 00000064 00000000", // an old produce request with acks=0
+                "0000 0002 00000001 ffff 0001 00000064 7fffffff"
+            })
+    void invalidRequestClosesTheConnectionBeforeLaterRequestsStart(String request) {
+        send(frame(request), encode(produce(1, 1), 9, 2));
+
+        assertClosed(CloseCause.PROTOCOL_ERROR);
+        assertThat(client.received().isReadable()).isFalse();
+        assertThat(server.calls).isEmpty();
+    }
+
+    /** Some versions of librdkafka send them. */
+    @Test
+    void trailingBytesAreIgnored() {
+        send(frame("0003 0001 00000001 ffff ffffffff 000000"));
+
+        assertThat(server.calls).hasSize(1);
+    }
+
+    @Test
+    void smallElementsCannotMultiplyTheMemoryOfARequest() {
+        byte[] request = encode(metadata(RequestReader.FIELDS_MAX), 1, 1);
+        assertThat(request.length).isLessThan(REQUEST_BYTES_MAX);
+        send(request);
+
+        assertClosed(CloseCause.PROTOCOL_ERROR);
+    }
+
+    @Test
+    void largeRequestIsChargedUntilItsResponseIsWritten() {
+        send(encode(metadata(10_000), 1, 1));
+        assertThat(server.registry.receiveMemory().bytes()).isGreaterThan(300_000);
+
+        succeed(0);
+        assertThat(server.registry.receiveMemory().bytes()).isZero();
+    }
+
+    @Test
+    void onlyProduceMayExceedTheRequestSize() {
+        send(encode(produce(1, REQUEST_BYTES_MAX), 9, 1));
+        succeed(0);
+        var sync = new SyncGroupRequestData();
+        sync.assignments()
+                .add(new SyncGroupRequestData.SyncGroupRequestAssignment().setAssignment(new byte[REQUEST_BYTES_MAX]));
+        send(encode(sync, 4, 2));
+
+        assertClosed(CloseCause.PROTOCOL_ERROR);
+    }
+
+    @Test
+    void producesArePipelinedAndTheirResponsesStayInOrder() {
+        send(
+                encode(produce(1, 1), 9, 1),
+                encode(produce(1, 1), 9, 2),
+                encode(metadata(1), 1, 3),
+                encode(produce(1, 1), 9, 4));
+        assertThat(server.calls).hasSize(2);
+
+        succeed(1);
+        assertThat(client.received().isReadable()).isFalse();
+        assertThat(server.calls).hasSize(2);
+
+        succeed(0);
+        receive(ProduceResponseData.class, ApiKeys.PRODUCE, 9, 1);
+        receive(ProduceResponseData.class, ApiKeys.PRODUCE, 9, 2);
+        assertThat(server.calls).as("the last produce waits for Metadata").hasSize(3);
+
+        succeed(2);
+        assertThat(server.calls).hasSize(4);
+    }
+
+    @Test
+    void omittedResponseLeavesNoGap() {
+        send(encode(produce(0, 1), 9, 1), encode(metadata(1), 1, 2));
+        server.calls.get(0).request().omitResponse();
+        succeed(0);
+        succeed(1);
+
+        receive(MetadataResponseData.class, ApiKeys.METADATA, 1, 2);
+    }
+
+    @Test
+    void failureWithoutAcksClosesTheConnection() {
+        send(encode(produce(0, 1), 9, 1));
+        fail(0, new ApiError.UnknownTopic("t"));
+
+        assertClosed(CloseCause.REQUEST_FAILED);
+    }
+
+    /** A producer with acks=0 disconnects as soon as it has written its last request. */
+    @Test
+    void produceThatHasArrivedIsHandledAfterADisconnect() {
+        send(encode(produce(0, 1), 9, 1));
+        client.send(encode(produce(0, 1), 9, 2));
+        var unused = client.close();
+        server.run(client);
+
+        assertThat(server.calls).hasSize(2);
+    }
+
+    @Test
+    void unknownOutcomeIsRetriableAndHasNoOffset() {
+        send(encode(produce(-1, 1), 9, 1));
+        fail(0, new ApiError.OutcomeUnknown("t", OptionalInt.of(0), "the leader changed"));
+
+        var partition = receive(ProduceResponseData.class, ApiKeys.PRODUCE, 9, 1)
+                .responses()
+                .iterator()
+                .next()
+                .partitionResponses()
+                .get(0);
+        assertThat(Errors.forCode(partition.errorCode()).exception()).isInstanceOf(RetriableException.class);
+        assertThat(partition.baseOffset()).isEqualTo(-1);
+    }
+
+    @Test
+    void recordsAreNotCopiedBetweenTheFrameAndTheMessage() {
+        send(encode(produce(1, 100), 9, 1));
+        var request = (ProduceRequestData) server.calls.get(0).data();
+        var received = (MemoryRecords)
+                request.topicData().iterator().next().partitionData().get(0).records();
+        assertThat(received.buffer().arrayOffset())
+                .as("the offset in the frame")
+                .isPositive();
+
+        ByteBuffer stored = ByteBuffer.allocate(100);
+        var encoded = ResponseEncoder.encode(1, fetched(List.of(stored)), (short) 12);
+        assertThat(encoded.copiedBytes()).isLessThan(stored.capacity());
+        assertThat(encoded.parts()).contains(stored);
+    }
+
+    @Test
+    void chunksOfRecordsAreSentAsOneField() {
+        send(encode(new FetchRequestData(), 12, 1));
+        server.calls
+                .get(0)
+                .response()
+                .complete(fetched(List.of(
+                        ByteBuffer.wrap(hex("0102")), ByteBuffer.wrap(hex("03")).asReadOnlyBuffer())));
+        server.run(client);
+
+        var records = (MemoryRecords) receive(FetchResponseData.class, ApiKeys.FETCH, 12, 1)
+                .responses()
+                .get(0)
+                .partitions()
+                .get(0)
+                .records();
+        assertThat(records.buffer()).isEqualTo(ByteBuffer.wrap(hex("010203")));
+    }
+
+    @Test
+    void clientThatNeverReadsIsPausedAndThenDisconnected() {
+        client.socketFull = true;
+        for (int i = 0; i < 3 * IN_FLIGHT_MAX; i++) {
+            send(encode(produce(1, 1), 9, i));
+            succeed(server.calls.size() - 1);
+        }
+        assertThat(server.calls).hasSize(IN_FLIGHT_MAX);
+        assertThat(client.config().isAutoRead()).isFalse();
+
+        client.elapse(RECEIVE_TIMEOUT);
+        assertClosed(CloseCause.SEND_TIMEOUT);
+    }
+
+    @Test
+    void readingPausesAtTheLimitOnBytesInFlight() {
+        for (int i = 0; i < 3; i++) {
+            send(encode(produce(1, REQUEST_BYTES_MAX / 2), 9, i));
+        }
+        assertThat(server.calls).hasSize(2);
+
+        succeed(0);
+        assertThat(server.calls).hasSize(3);
+    }
+
+    @Test
+    void requestWaitsWhileTheSharedQueueIsFull() {
+        server.queues.bytes().addAndGet(MEMORY_BYTES);
+        send(encode(produce(1, 1), 9, 1));
+        assertThat(server.calls).isEmpty();
+
+        server.queues.bytes().addAndGet(-MEMORY_BYTES);
+        client.elapse(Duration.ofSeconds(1));
+        server.run(client);
+        assertThat(server.calls).hasSize(1);
+    }
+
+    @Test
+    void connectionThatWaitsForAResponseIsNotIdle() {
+        send(encode(new JoinGroupRequestData(), 5, 1));
+        client.elapse(IDLE_TIMEOUT.multipliedBy(2));
+        succeed(0);
+        assertThat(client.isOpen()).isTrue();
+
+        client.elapse(IDLE_TIMEOUT);
+        assertClosed(CloseCause.IDLE_TIMEOUT);
+    }
+
+    @Test
+    void truncatedFrameTimesOut() {
+        send(encode(new ApiVersionsRequestData(), 0, 1), Arrays.copyOf(encode(metadata(1), 1, 2), 10));
+        client.elapse(RECEIVE_TIMEOUT);
+
+        assertClosed(CloseCause.RECEIVE_TIMEOUT);
+    }
+
+    @Test
+    void shutdownFinishesProducesButNotFetches() {
+        EmbeddedClient consumer = server.connect();
+        consumer.send(encode(new FetchRequestData(), 12, 1));
+        server.run(consumer);
+        send(encode(produce(1, 1), 9, 1));
+
+        var drained = server.protocol.drain().toCompletableFuture();
+        send(encode(produce(1, 1), 9, 2));
+        assertThat(consumer.isOpen()).isFalse();
+        assertThat(drained).isNotDone();
+
+        succeed(0);
+        server.run(consumer);
+        succeed(1);
+        receive(ProduceResponseData.class, ApiKeys.PRODUCE, 9, 1);
+        assertThat(server.calls).hasSize(2);
+        assertThat(drained).isDone();
+    }
+
+    @Test
+    void saslWithoutSecurityListsNoMechanisms() {
+        send(encode(new SaslHandshakeRequestData().setMechanism("PLAIN"), 1, 1));
+
+        var response = receive(SaslHandshakeResponseData.class, ApiKeys.SASL_HANDSHAKE, 1, 1);
+        assertThat(response.errorCode()).isEqualTo(Errors.UNSUPPORTED_SASL_MECHANISM.code());
+        assertThat(response.mechanisms()).isEmpty();
+        assertClosed(CloseCause.NOT_AUTHENTICATED);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void nothingIsServedBeforeAuthentication(boolean afterHandshake) {
+        secure(REJECTS_ALL);
+        if (afterHandshake) {
+            send(encode(new SaslHandshakeRequestData().setMechanism("PLAIN"), 1, 1));
+        }
+        send(encode(metadata(1), 1, 2));
+
+        assertClosed(CloseCause.NOT_AUTHENTICATED);
+        assertThat(server.calls).isEmpty();
+    }
+
+    @Test
+    void apiVersionsDoesNotExtendTheDeadlineForAuthentication() {
+        secure(REJECTS_ALL);
+        client.elapse(RECEIVE_TIMEOUT.minusSeconds(1));
+        send(encode(new ApiVersionsRequestData(), 0, 1));
+        receive(ApiVersionsResponseData.class, ApiKeys.API_VERSIONS, 0, 1);
+        client.elapse(Duration.ofSeconds(1));
+
+        assertClosed(CloseCause.HANDSHAKE_TIMEOUT);
+    }
+
+    @Test
+    void unauthenticatedRequestMustBeSmall() {
+        secure(REJECTS_ALL);
+        send(ByteBuffer.allocate(4)
+                .putInt(KafkaConnection.UNAUTHENTICATED_BYTES_MAX + 1)
+                .array());
+
+        assertClosed(CloseCause.PROTOCOL_ERROR);
+    }
+
+    @Test
+    void temporaryAuthenticationFailureDisconnectsSoThatTheClientRetries() {
+        secure((authorization, tls, address) ->
+                CompletableFuture.failedFuture(new ApiError.AuthenticationUnavailable("busy").asException()));
+        send(encode(new SaslHandshakeRequestData().setMechanism("PLAIN"), 1, 1));
+        client.receiveFrame();
+        send(encode(new SaslAuthenticateRequestData().setAuthBytes(hex("0075 0070")), 2, 2));
+
+        assertClosed(CloseCause.NOT_AUTHENTICATED);
+        assertThat(client.received().isReadable()).isFalse();
+    }
+
+    @Test
+    void rawTokenFollowsHandshakeVersionZero() {
+        secure((authorization, tls, address) -> authorization.equals(TestBroker.basic("u", "p"))
+                ? CompletableFuture.completedFuture(Session.ANONYMOUS)
+                : REJECTS_ALL.authenticate(authorization, tls, address));
+        send(
+                encode(new SaslHandshakeRequestData().setMechanism("PLAIN"), 0, 1),
+                frame("0075 0070"),
+                encode(produce(1, 2 * KafkaConnection.UNAUTHENTICATED_BYTES_MAX), 9, 2));
+
+        receive(SaslHandshakeResponseData.class, ApiKeys.SASL_HANDSHAKE, 0, 1);
+        assertThat(client.receiveFrame()).isEmpty();
+        assertThat(server.calls).hasSize(1);
+    }
+
+    private void secure(Authenticator authenticator) {
+        client.finishAndReleaseAll();
+        server = new EmbeddedKafkaServer(authenticator);
+        client = server.connect();
+    }
+
+    private void send(byte[]... frames) {
+        client.send(frames);
+        server.run(client);
+    }
+
+    private void succeed(int call) {
+        server.calls.get(call).succeed();
+        server.run(client);
+    }
+
+    private void fail(int call, ApiError error) {
+        server.calls.get(call).response().completeExceptionally(error.asException());
+        server.run(client);
+    }
+
+    private <R> R receive(Class<R> type, ApiKeys key, int version, int correlationId) {
+        var sent = new KafkaTestClient.Sent(key, (short) version, correlationId);
+        return type.cast(KafkaTestClient.decode(ByteBuffer.wrap(client.receiveFrame()), sent));
+    }
+
+    private void assertClosed(CloseCause cause) {
+        assertThat(client.isOpen()).isFalse();
+        assertThat(server.registry.closeCount(cause)).isOne();
+    }
+
+    private static byte[] hex(String text) {
+        return HexFormat.of().parseHex(text.replace(" ", ""));
+    }
+
+    private static byte[] frame(String hex) {
+        byte[] body = hex(hex);
+        return ByteBuffer.allocate(Integer.BYTES + body.length)
+                .putInt(body.length)
+                .put(body)
+                .array();
+    }
+
+    private static MetadataRequestData metadata(int topics) {
+        var topic = new MetadataRequestData.MetadataRequestTopic().setName("t");
+        return new MetadataRequestData().setTopics(Collections.nCopies(topics, topic));
+    }
+
+    private static ProduceRequestData produce(int acks, int recordBytes) {
+        var partition = new ProduceRequestData.PartitionProduceData()
+                .setRecords(MemoryRecords.readableRecords(ByteBuffer.allocate(recordBytes)));
+        var request = new ProduceRequestData().setAcks((short) acks);
+        request.topicData()
+                .add(new ProduceRequestData.TopicProduceData().setName("t").setPartitionData(List.of(partition)));
+        return request;
+    }
+
+    private static FetchResponseData fetched(List<ByteBuffer> chunks) {
+        var partition = new FetchResponseData.PartitionData().setRecords(new RecordChunks(chunks));
+        return new FetchResponseData()
+                .setResponses(
+                        List.of(new FetchResponseData.FetchableTopicResponse().setPartitions(List.of(partition))));
+    }
+}
