@@ -88,7 +88,8 @@ final class CoreServices {
                 GROUPS_MAX,
                 GROUP_MEMBERS_MAX,
                 settings.groupOffsetsRetention().toMillis(),
-                settings.raft().staleLeaderMillisMax());
+                settings.raft().staleLeaderMillisMax(),
+                settings.groupInitialRebalanceDelay().toMillis());
         ActorRef<LeaderObserved> leaderObserver = startCoordinators();
         startDiskMonitors();
         this.replicas = new LocalReplicaHost(

@@ -7,8 +7,10 @@ import io.millrace.broker.api.admin.RecordDeletion;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.fetch.LeaderReadApi;
+import io.millrace.broker.api.group.ClassicGroupApi;
 import io.millrace.broker.api.group.ConsumerGroupApi;
 import io.millrace.broker.api.group.GroupApi;
+import io.millrace.broker.api.group.GroupOffsetsApi;
 import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
@@ -57,6 +59,8 @@ public record Apis(
         MetadataApi metadata,
         GroupApi groups,
         ConsumerGroupApi consumerGroups,
+        ClassicGroupApi classicGroups,
+        GroupOffsetsApi groupOffsets,
         ConsumeApi consume,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
@@ -202,6 +206,8 @@ public record Apis(
                 new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
                 groups,
                 new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
+                new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),
+                new GroupOffsetsApi(access, backend.topics(), backend.groups(), timeouts),
                 consume,
                 admin,
                 clusterAdmin,

@@ -66,6 +66,7 @@ final class AkkaOverlay {
                 s.cleanupInterval(),
                 s.groupOffsetsRetention(),
                 s.kafkaConsumers(),
+                s.groupInitialRebalanceDelay(),
                 s.leaderBalance(),
                 s.followerRead(),
                 s.metricsTopicsMax(),

@@ -32,6 +32,7 @@ import java.util.Set;
  * @param retention the default for topics that set no retention
  * @param topicDefaults copied into the settings of topics that are created through this broker
  * @param groupOffsetsRetention how long groups without members are kept
+ * @param groupInitialRebalanceDelay how long the first rebalance of a classic group waits for another member
  * @param cleanupInterval the interval between retention checks
  * @param leaderBalance the settings of leader balancing
  * @param followerRead whether local followers serve reads that opt in
@@ -69,6 +70,7 @@ public record BrokerSettings(
         Duration cleanupInterval,
         Duration groupOffsetsRetention,
         KafkaConsumers kafkaConsumers,
+        Duration groupInitialRebalanceDelay,
         LeaderBalance leaderBalance,
         boolean followerRead,
         int metricsTopicsMax,

@@ -110,6 +110,7 @@ final class SettingsReader {
                 config.durationBetween("cleanup-interval", Duration.ofSeconds(1), Duration.ofDays(1)),
                 config.durationBetween("groups.offsets-retention", Duration.ofMinutes(1), Duration.ofDays(3650)),
                 kafkaConsumers(),
+                config.durationBetween("groups.initial-rebalance-delay", Duration.ZERO, Duration.ofMinutes(1)),
                 leaderBalance(),
                 config.flag("follower-read"),
                 config.intBetween("metrics.topics-max", 0, 100_000),

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.group;
 
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicReply;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
@@ -21,7 +23,7 @@ import io.millrace.protocol.TopicName;
 public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer)
         implements CoordinatorType<GroupCommand, CoordinatorRecord, GroupReply> {
     static final CoordinatorJson<GroupCommand, GroupReply> MESSAGES =
-            new CoordinatorJson<>(GroupCommand.class, GroupReply.class);
+            new CoordinatorJson<>(GroupCommand.class, GroupReply.class, ClassicCommand.class, ClassicReply.class);
     private static final GroupRecordCodec RECORDS = new GroupRecordCodec();
 
     @Override

@@ -97,7 +97,7 @@ public final class GroupCoordinatorClient {
      *
      * @param selected selects the partitions of {@code __groups} to query
      */
-    CompletionStage<List<CoordinatorGroups>> list(Predicate<PartitionKey> selected, long timeoutMillis) {
+    public CompletionStage<List<CoordinatorGroups>> list(Predicate<PartitionKey> selected, long timeoutMillis) {
         CompletionStage<List<CoordinatorGroups>> all = CompletableFuture.completedFuture(new ArrayList<>());
         TopicMetadata topic = coordinators.topic().orElse(null);
         if (topic == null) {
@@ -119,6 +119,13 @@ public final class GroupCoordinatorClient {
             });
         }
         return all;
+    }
+
+    /** Returns the group's partition of {@code __groups}, and creates the topic first if necessary. */
+    public CompletionStage<PartitionKey> locate(String group, long timeoutMillis) {
+        return coordinators
+                .ensureTopic(timeoutMillis)
+                .thenApply(topic -> new PartitionKey(topic.id(), CoordinatorClient.partitionOf(group, topic)));
     }
 
     /** Returns the group's partition of {@code __groups}, or -1 if this broker does not know the topic yet. */
@@ -144,10 +151,13 @@ public final class GroupCoordinatorClient {
     private static CommandKind kindOf(GroupCommand command) {
         if (command instanceof GroupCommand.FetchOffsets
                 || command instanceof GroupCommand.ListGroups
+                || command instanceof GroupCommand.DescribeClassic
                 || command instanceof GroupCommand.Describe) {
             return CommandKind.READ;
         }
         return command instanceof GroupCommand.Delete
+                        || command instanceof GroupCommand.Classic
+                        || command instanceof GroupCommand.KafkaCommit
                         || (command instanceof GroupCommand.Commit commit && commit.allowRewind())
                 ? CommandKind.WRITE
                 : CommandKind.IDEMPOTENT_WRITE;
@@ -163,7 +173,9 @@ public final class GroupCoordinatorClient {
     private CompletionStage<Optional<TopicMetadata>> topic(GroupCommand command, long timeoutMillis) {
         boolean createsGroup = command instanceof GroupCommand.Commit
                 || (command instanceof GroupCommand.Heartbeat heartbeat && heartbeat.epoch() == 0)
-                || (command instanceof GroupCommand.ConsumerHeartbeat consumer && consumer.epoch() == 0);
+                || (command instanceof GroupCommand.ConsumerHeartbeat consumer && consumer.epoch() == 0)
+                || command instanceof GroupCommand.Classic
+                || command instanceof GroupCommand.KafkaCommit;
         return createsGroup
                 ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)
                 : CompletableFuture.completedFuture(coordinators.topic());

@@ -48,7 +48,10 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
             stored.setOffset(StoredOffset.newBuilder()
                     .setPartition(encodePartition(offset.partition()))
                     .setOffset(offset.committed().offset())
-                    .setMetadata(offset.committed().metadata()));
+                    .setMetadata(offset.committed().metadata())
+                    .setLeaderEpoch(offset.committed().leaderEpoch()));
+        } else if (record instanceof CoordinatorRecord.ClassicRecord classic) {
+            stored.setClassic(ClassicGroupCodec.encode(classic.metadata()));
         } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
             stored.setOffsetTombstone(encodePartition(removed.partition()));
         } else if (record instanceof CoordinatorRecord.GroupDamaged) {
@@ -76,6 +79,8 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
             case OFFSET -> Optional.of(decodeOffset(group, stored.getOffset()));
             case OFFSET_TOMBSTONE ->
                 Optional.of(new CoordinatorRecord.OffsetTombstone(group, decodePartition(stored.getOffsetTombstone())));
+            case CLASSIC ->
+                Optional.of(new CoordinatorRecord.ClassicRecord(group, ClassicGroupCodec.decode(stored.getClassic())));
             case DAMAGED -> Optional.of(damaged(group));
             case TYPE_NOT_SET -> {
                 // A later type is a field with a new number. A known number with another wire type is malformed.
@@ -93,7 +98,10 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
         return new CoordinatorRecord.OffsetRecord(
                 group,
                 decodePartition(stored.getPartition()),
-                new OffsetAndMetadata(stored.getOffset(), stored.getMetadata()));
+                new OffsetAndMetadata(
+                        stored.getOffset(),
+                        stored.getMetadata(),
+                        stored.hasLeaderEpoch() ? stored.getLeaderEpoch() : OffsetAndMetadata.NO_LEADER_EPOCH));
     }
 
     private static StoredMember encodeMember(String id, Member member) {

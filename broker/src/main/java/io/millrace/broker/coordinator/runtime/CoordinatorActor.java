@@ -72,7 +72,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
     }
 
-    private record Deferred<P>(Caller caller, P fallback) {}
+    private record Deferred<P>(Caller caller, P fallback, boolean repeatable) {}
 
     private record Serving<C, R, P>(CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer) {}
 
@@ -372,7 +372,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         if (waitMillis <= 0 || deferred.size() >= settings.limits().deferredMax()) {
             respond(caller, fallback);
         } else {
-            deferred.put(waitKey, new Deferred<>(caller, fallback));
+            deferred.put(waitKey, new Deferred<>(caller, fallback, deferral.repeatable()));
             timers.startSingleTimer(new WaitExpired(waitKey), Duration.ofMillis(waitMillis));
         }
     }
@@ -389,11 +389,15 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         return deferred.remove(waitKey);
     }
 
-    /** Makes the router send the deferred commands again. Such commands must therefore be safe to repeat. */
+    /** Makes the router send the repeatable deferred commands again, and fails the others. */
     private void rejectDeferred() {
         deferred.forEach((waitKey, waiting) -> {
             timers.cancel(new WaitExpired(waitKey));
-            waiting.caller().respondNotLeader();
+            if (waiting.repeatable()) {
+                waiting.caller().respondNotLeader();
+            } else {
+                waiting.caller().respond(PartitionReply.OutcomeUnknown::new);
+            }
         });
         deferred.clear();
     }

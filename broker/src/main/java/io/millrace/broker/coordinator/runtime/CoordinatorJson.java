@@ -1,7 +1,9 @@
 package io.millrace.broker.coordinator.runtime;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
@@ -11,6 +13,7 @@ import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.broker.error.ApiError;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;
@@ -37,17 +40,31 @@ public final class CoordinatorJson<C, P> {
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type", defaultImpl = ApiError.CoordinatorUnavailable.class)
     private interface TypedError {}
 
+    /** The Jackson mix-in that encodes {@link Bytes} like a byte array. */
+    @SuppressWarnings({"UnusedMethod", "UnusedVariable"})
+    private abstract static class Base64Bytes {
+        @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+        static Bytes wrap(byte[] array) {
+            return Bytes.wrap(array);
+        }
+
+        @JsonValue
+        abstract byte[] toByteArray();
+    }
+
     private final Class<C> commands;
     private final Class<P> replies;
     private final ObjectMapper json;
 
-    public CoordinatorJson(Class<C> commands, Class<P> replies) {
+    /** @param nested the other sealed interfaces that occur in commands or replies */
+    public CoordinatorJson(Class<C> commands, Class<P> replies, Class<?>... nested) {
         this.commands = commands;
         this.replies = replies;
         JsonMapper.Builder builder = JsonMapper.builder()
                 .addModule(new Jdk8Module())
                 .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                 .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
+                .addMixIn(Bytes.class, Base64Bytes.class)
                 .addMixIn(commands, Typed.class)
                 .addMixIn(replies, Typed.class)
                 .addMixIn(ApiError.class, TypedError.class);
@@ -56,6 +73,10 @@ public final class CoordinatorJson<C, P> {
             builder.withConfigOverride(type, it -> it.setSetterInfo(JsonSetter.Value.forValueNulls(Nulls.AS_EMPTY)));
         }
         for (Class<?> family : List.of(commands, replies, ApiError.class)) {
+            typesById(family).forEach((id, type) -> builder.registerSubtypes(new NamedType(type, id)));
+        }
+        for (Class<?> family : nested) {
+            builder.addMixIn(family, Typed.class);
             typesById(family).forEach((id, type) -> builder.registerSubtypes(new NamedType(type, id)));
         }
         this.json = builder.build();

@@ -4,6 +4,7 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.kafka.admin.AdminHandlers;
 import io.millrace.broker.listener.kafka.group.ConsumerGroupHandlers;
+import io.millrace.broker.listener.kafka.group.GroupHandlers;
 import io.millrace.broker.listener.kafka.records.RecordHandlers;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
@@ -55,6 +56,7 @@ public final class KafkaProtocol implements ClientProtocol {
         RecordHandlers.register(handlers, apis);
         AdminHandlers.register(handlers, apis, live);
         ConsumerGroupHandlers.register(handlers, apis);
+        GroupHandlers.register(handlers, apis);
         return handlers;
     }
 

@@ -20,11 +20,13 @@ import org.junit.jupiter.api.Test;
 class GroupJsonTest {
     private static final String COMMAND_IDS =
             """
-            commit consumer-heartbeat delete describe fetch-offsets heartbeat leave list-groups
+            classic commit consumer-heartbeat delete delete-offsets describe describe-classic fetch-offsets heartbeat
+            kafka-commit leave list-groups
             """;
     private static final String REPLY_IDS =
             """
-            assigned consumer-assigned described done listed offsets offsets-committed rejected
+            assigned classic classic-described consumer-assigned described done listed offsets offsets-committed
+            offsets-deleted rejected
             """;
     /** Only the errors that a coordinator returns. */
     private static final String ERROR_IDS =
@@ -37,6 +39,8 @@ class GroupJsonTest {
     void typeIdsAreStable() {
         assertThat(CoordinatorJson.typesById(GroupCommand.class)).containsOnlyKeys(ids(COMMAND_IDS));
         assertThat(CoordinatorJson.typesById(GroupReply.class)).containsOnlyKeys(ids(REPLY_IDS));
+        assertThat(CoordinatorJson.typesById(ClassicCommand.class)).containsOnlyKeys(ids("heartbeat join leave sync"));
+        assertThat(CoordinatorJson.typesById(ClassicReply.class)).containsOnlyKeys(ids("joined left status synced"));
         assertThat(CoordinatorJson.typesById(ApiError.class)).containsKeys(ids(ERROR_IDS));
     }
 

@@ -1,7 +1,12 @@
 package io.millrace.broker.coordinator.group.classic;
 
-import io.millrace.broker.coordinator.group.classic.ClassicCommand.Identity;
-import io.millrace.broker.coordinator.group.classic.ClassicGroupMetadata.Phase;
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicCommand.Identity;
+import io.millrace.broker.classic.ClassicError;
+import io.millrace.broker.classic.ClassicGroupMetadata;
+import io.millrace.broker.classic.ClassicGroupMetadata.Phase;
+import io.millrace.broker.classic.ClassicMember;
+import io.millrace.broker.classic.ClassicReply;
 import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -36,7 +41,8 @@ final class ClassicGroup {
         ClassicMember member;
         long expiresMillis;
         /** The request that waits for the end of the current phase: a join while preparing, a sync while completing. */
-        @Nullable Long heldRequest;
+        @Nullable
+        Long heldRequest;
         /** Whether the member must still request its assignment for this generation. */
         boolean mustSync;
 

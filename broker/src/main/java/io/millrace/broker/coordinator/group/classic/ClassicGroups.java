@@ -1,7 +1,12 @@
 package io.millrace.broker.coordinator.group.classic;
 
-import io.millrace.broker.coordinator.group.classic.ClassicCommand.IdSource;
-import io.millrace.broker.coordinator.group.classic.ClassicCommand.Identity;
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicCommand.IdSource;
+import io.millrace.broker.classic.ClassicCommand.Identity;
+import io.millrace.broker.classic.ClassicError;
+import io.millrace.broker.classic.ClassicGroupMetadata;
+import io.millrace.broker.classic.ClassicMember;
+import io.millrace.broker.classic.ClassicReply;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -72,7 +77,12 @@ public final class ClassicGroups {
      * @param lastGeneration the generation after which the group continues if it has no members
      */
     public void handle(
-            String name, int lastGeneration, long requestId, ClassicCommand command, long nowMillis, ClassicOutput out) {
+            String name,
+            int lastGeneration,
+            long requestId,
+            ClassicCommand command,
+            long nowMillis,
+            ClassicOutput out) {
         Entry entry = groups.get(name);
         ClassicGroup group = entry != null
                 ? entry.group()

@@ -1,5 +1,8 @@
 package io.millrace.broker.coordinator.group.classic;
 
+import io.millrace.broker.classic.ClassicGroupMetadata;
+import io.millrace.broker.classic.ClassicReply;
+
 /**
  * The receiver of the decisions of {@link ClassicGroups}. It must not send a response before all metadata that was
  * stored in the same call, or in an earlier one, is committed.

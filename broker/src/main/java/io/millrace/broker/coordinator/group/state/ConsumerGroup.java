@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -17,6 +18,7 @@ public final class ConsumerGroup {
     private long epoch;
     private long emptyMillis;
     private boolean damaged;
+    private Optional<ClassicGroupMetadata> classic = Optional.empty();
     private final SortedMap<String, Member> members = new TreeMap<>();
     private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
 
@@ -31,6 +33,9 @@ public final class ConsumerGroup {
             emptyMillis = updated.emptyMillis();
         } else if (record instanceof CoordinatorRecord.MemberRecord updated) {
             members.put(updated.memberId(), updated.member());
+            classic = Optional.empty();
+        } else if (record instanceof CoordinatorRecord.ClassicRecord updated) {
+            classic = Optional.of(updated.metadata());
         } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
             members.remove(removed.memberId());
         } else if (record instanceof CoordinatorRecord.OffsetRecord updated) {
@@ -51,6 +56,7 @@ public final class ConsumerGroup {
         if (damaged) {
             records.add(new CoordinatorRecord.GroupDamaged(name));
         }
+        classic.ifPresent(metadata -> records.add(new CoordinatorRecord.ClassicRecord(name, metadata)));
         members.forEach((id, member) -> records.add(new CoordinatorRecord.MemberRecord(name, id, member)));
         offsets.forEach(
                 (partition, committed) -> records.add(new CoordinatorRecord.OffsetRecord(name, partition, committed)));
@@ -71,7 +77,27 @@ public final class ConsumerGroup {
 
     /** Returns whether the group has no members. */
     boolean isEmpty() {
-        return members.isEmpty();
+        return members.isEmpty() && !hasClassicMembers();
+    }
+
+    /** Returns the stored state of the classic protocol, or empty if the last member was not a classic one. */
+    Optional<ClassicGroupMetadata> classic() {
+        return classic;
+    }
+
+    boolean hasClassicMembers() {
+        return classic.isPresent() && !classic.get().members().isEmpty();
+    }
+
+    /** Returns the name of the protocol that the members use, or an empty string if there are no members. */
+    String protocol() {
+        if (hasClassicMembers()) {
+            return "classic/" + classic.orElseThrow().protocolType();
+        }
+        return members.values().stream()
+                .findFirst()
+                .map(member -> member.isKafkaConsumer() ? "consumer" : "native")
+                .orElse("");
     }
 
     long emptyMillis() {
@@ -101,8 +127,12 @@ public final class ConsumerGroup {
     }
 
     public GroupReply.State state() {
-        if (members.isEmpty()) {
+        if (isEmpty()) {
             return GroupReply.State.EMPTY;
+        } else if (classic.isPresent()) {
+            return classic.get().phase() == ClassicGroupMetadata.Phase.STABLE
+                    ? GroupReply.State.STABLE
+                    : GroupReply.State.REBALANCING;
         }
         boolean stable = members.values().stream()
                 .allMatch(member -> member.revoking().isEmpty()

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.routing.PartitionKey;
 
 /**
@@ -26,6 +27,9 @@ public sealed interface CoordinatorRecord {
     record MemberRecord(String group, String memberId, Member member) implements CoordinatorRecord {}
 
     record MemberTombstone(String group, String memberId) implements CoordinatorRecord {}
+
+    /** The state of Kafka's classic protocol. A later {@link MemberRecord} discards it. */
+    record ClassicRecord(String group, ClassicGroupMetadata metadata) implements CoordinatorRecord {}
 
     record OffsetRecord(String group, PartitionKey partition, OffsetAndMetadata committed)
             implements CoordinatorRecord {}

@@ -50,6 +50,11 @@ final class DecisionBuilder {
         deferral = Optional.of(new Decision.Deferral(waitKey, waitMillisMax));
     }
 
+    /** Like {@link #defer}, for a command that fails if the coordinator moves. Only the caller limits the wait. */
+    void deferUnrepeatable(Object waitKey) {
+        deferral = Optional.of(new Decision.Deferral(waitKey, Long.MAX_VALUE, false));
+    }
+
     Optional<Decision.Deferral> deferral() {
         return deferral;
     }
@@ -67,6 +72,8 @@ final class DecisionBuilder {
             return List.of(updated.group(), updated.partition());
         } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
             return List.of(removed.group(), removed.partition());
+        } else if (record instanceof CoordinatorRecord.ClassicRecord) {
+            return List.of(record.group());
         }
         return record.group();
     }

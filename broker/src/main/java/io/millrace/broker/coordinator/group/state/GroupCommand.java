@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 import java.util.Optional;
@@ -92,6 +93,28 @@ public sealed interface GroupCommand {
 
     /** Describes a group. Returns {@link GroupReply.Described} or an error. */
     record Describe(String group) implements GroupCommand {}
+
+    /** A request of Kafka's classic protocol. Returns {@link GroupReply.Classic} or an error. */
+    record Classic(String group, ClassicCommand command) implements GroupCommand {}
+
+    /**
+     * Commits offsets for a Kafka client, whose group may use any protocol. A classic group rejects a commit with a
+     * {@link GroupReply.Classic}. A negative offset deletes the committed one.
+     *
+     * @param commit its epoch is the generation of a classic member, and negative for a standalone commit
+     */
+    record KafkaCommit(Commit commit, String instanceId) implements GroupCommand {
+        @Override
+        public String group() {
+            return commit.group();
+        }
+    }
+
+    /** Deletes offsets, unless a member subscribes to the topic. Returns {@link GroupReply.OffsetsDeleted} or an error. */
+    record DeleteOffsets(String group, List<PartitionKey> partitions) implements GroupCommand {}
+
+    /** Like {@link Describe}, but returns {@link GroupReply.ClassicDescribed} for a classic group. */
+    record DescribeClassic(String group) implements GroupCommand {}
 
     /** Deletes an empty group. Returns {@link GroupReply.Done} or an error. */
     record Delete(String group) implements GroupCommand {}

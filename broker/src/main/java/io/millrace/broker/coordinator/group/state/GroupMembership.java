@@ -180,8 +180,14 @@ final class GroupMembership {
         return assigned(heartbeat.group(), heartbeat.memberId());
     }
 
-    /** Returns an error if the group's members use the other protocol. */
+    /** Returns an error if the group's members use another protocol. */
     Optional<ApiError> checkProtocol(String group, boolean isKafkaConsumer) {
+        if (table.group(group).filter(ConsumerGroup::hasClassicMembers).isPresent()) {
+            return Optional.of(new ApiError.InvalidRequest(
+                    GroupCommand.PROTOCOL_FIELD,
+                    "the members of group '" + group
+                            + "' use Kafka's classic protocol; stop them first, or use another group"));
+        }
         return table.group(group)
                 .flatMap(known -> known.members().values().stream().findFirst())
                 .filter(member -> member.isKafkaConsumer() != isKafkaConsumer)

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.classic.ClassicGroupMetadata;
+import io.millrace.broker.classic.ClassicReply;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
@@ -59,7 +61,22 @@ public sealed interface GroupReply {
 
     record Listed(List<Summary> groups) implements GroupReply {}
 
-    record Summary(String group, State state, int members) {}
+    /**
+     * An overview of a group.
+     *
+     * @param protocol the protocol that the members use; empty if there are none
+     * @param classic present if the last member was a classic one, or if the group never had a member
+     */
+    record Summary(String group, State state, int members, String protocol, Optional<ClassicSummary> classic) {}
+
+    record ClassicSummary(ClassicGroupMetadata.Phase phase, String protocolType) {}
+
+    record Classic(ClassicReply reply) implements GroupReply {}
+
+    record ClassicDescribed(ClassicGroupMetadata metadata) implements GroupReply {}
+
+    /** @param subscribed the partitions whose offsets were kept because a member subscribes to the topic */
+    record OffsetsDeleted(List<PartitionKey> subscribed) implements GroupReply {}
 
     enum State {
         EMPTY,
@@ -70,6 +87,7 @@ public sealed interface GroupReply {
     /**
      * The complete state of a group.
      *
+     * @param protocol as in {@link Summary}
      * @param assignor the assignor in use
      * @param topicNames the topic names, by id
      */
@@ -77,6 +95,7 @@ public sealed interface GroupReply {
             String group,
             State state,
             long epoch,
+            String protocol,
             String assignor,
             SortedMap<String, Member> members,
             List<OffsetEntry> offsets,

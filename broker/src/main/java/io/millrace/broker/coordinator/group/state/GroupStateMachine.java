@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.classic.ClassicError;
+import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.Decision;
@@ -11,6 +13,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.SecurityMetadata;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -19,10 +22,11 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 
 /**
  * The state machine for the groups of one coordinator. It manages offsets and the life cycle of groups, and passes
- * membership commands to {@link GroupMembership}.
+ * membership commands to {@link GroupMembership} and {@link ClassicMembership}.
  */
 public final class GroupStateMachine implements CoordinatorStateMachine<GroupCommand, CoordinatorRecord, GroupReply> {
     /** The maximum interval between records of how long groups have been empty. */
@@ -36,8 +40,19 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
      * @param offsetsRetentionMillis how long a group without members is kept
      * @param deposedMillisMax how long a deposed coordinator may keep acknowledging heartbeats before it notices; its
      *     successor extends all sessions by this time
+     * @param initialRebalanceDelayMillis how long the first rebalance of a classic group waits for another member
      */
-    public record Limits(int groupsMax, int membersMax, long offsetsRetentionMillis, long deposedMillisMax) {
+    public record Limits(
+            int groupsMax,
+            int membersMax,
+            long offsetsRetentionMillis,
+            long deposedMillisMax,
+            long initialRebalanceDelayMillis) {
+        /** Creates limits without an initial rebalance delay. */
+        public Limits(int groupsMax, int membersMax, long offsetsRetentionMillis, long deposedMillisMax) {
+            this(groupsMax, membersMax, offsetsRetentionMillis, deposedMillisMax, 0);
+        }
+
         /** Returns whether the group exists or can be created. */
         boolean admits(GroupTable table, String group) {
             return table.group(group).isPresent() || table.groups().size() < groupsMax;
@@ -53,6 +68,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private final Limits limits;
     private final GroupMembership membership;
     private final KafkaConsumerMembership kafkaConsumers;
+    private final ClassicMembership classic;
     /** For each empty group, the local time since which its emptiness has not been recorded in the log. */
     private final Map<String, Long> emptySince = new HashMap<>();
 
@@ -71,10 +87,12 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         this.authorizer = authorizer;
         this.membership = new GroupMembership(table, assignors, limits);
         this.kafkaConsumers = new KafkaConsumerMembership(table, membership);
+        this.classic = new ClassicMembership(table, limits);
         this.limits = limits;
         this.emptyRecordedMillis = nowMillis;
         for (ConsumerGroup group : table.groups().values()) {
             membership.takeOver(group, nowMillis + limits.deposedMillisMax());
+            classic.takeOver(group, nowMillis + limits.deposedMillisMax());
             trackEmptiness(group.name(), nowMillis);
         }
     }
@@ -85,7 +103,9 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     @Override
     public OptionalLong nextDeadlineMillis() {
-        OptionalLong next = membership.nextDeadlineMillis();
+        OptionalLong next = LongStream.concat(
+                        membership.nextDeadlineMillis().stream(), classic.nextDeadlineMillis().stream())
+                .min();
         if (emptySince.isEmpty()) {
             return next;
         }
@@ -126,7 +146,9 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     private GroupReply reply(GroupCommand command, DecisionBuilder decision) {
         if (table.group(command.group()).filter(ConsumerGroup::isDamaged).isPresent()
-                && !(command instanceof GroupCommand.Describe || command instanceof GroupCommand.Delete)) {
+                && !(command instanceof GroupCommand.Describe
+                        || command instanceof GroupCommand.DescribeClassic
+                        || command instanceof GroupCommand.Delete)) {
             return error(new ApiError.CoordinatorUnavailable("a stored record of group '" + command.group()
                     + "' is malformed; check the group's offsets, delete the group, and set the offsets again"));
         } else if (command instanceof GroupCommand.Heartbeat heartbeat) {
@@ -140,10 +162,20 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         } else if (command instanceof GroupCommand.Leave leave) {
             return membership.leave(leave, decision);
         } else if (command instanceof GroupCommand.ListGroups) {
-            return new GroupReply.Listed(table.groups().values().stream()
-                    .map(group -> new GroupReply.Summary(
-                            group.name(), group.state(), group.members().size()))
-                    .toList());
+            return new GroupReply.Listed(
+                    table.groups().values().stream().map(this::summary).toList());
+        } else if (command instanceof GroupCommand.Classic request) {
+            return classic.handle(request, decision);
+        } else if (command instanceof GroupCommand.KafkaCommit commit) {
+            return kafkaCommit(commit, decision);
+        } else if (command instanceof GroupCommand.DeleteOffsets delete) {
+            return deleteOffsets(delete, decision);
+        } else if (command instanceof GroupCommand.DescribeClassic describe) {
+            return table.group(describe.group())
+                    .map(group -> asClassic(group)
+                            .<GroupReply>map(GroupReply.ClassicDescribed::new)
+                            .orElseGet(() -> describe(group)))
+                    .orElseGet(() -> error(new ApiError.UnknownGroup(describe.group())));
         } else if (command instanceof GroupCommand.Describe describe) {
             return table.group(describe.group())
                     .map(this::describe)
@@ -161,7 +193,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         Optional<Member> member =
                 group.flatMap(known -> known.member(commit.memberId())).filter(known -> !known.temporarilyLeft());
         boolean fromMember = !commit.memberId().isEmpty();
-        int members = group.map(known -> known.members().size()).orElse(0);
+        int members = group.map(this::memberCount).orElse(0);
         if (!fromMember && members > 0) {
             return error(new ApiError.GroupNotEmpty(commit.group(), members));
         } else if (fromMember && member.isEmpty()) {
@@ -196,14 +228,35 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                         commit.memberId(),
                         offset.topic(),
                         offset.partition().partition())));
-            } else if (topics.isDeleted(offset.partition())) {
-                outcomes.add(notCommitted(new ApiError.UnknownTopic(offset.topic())));
             } else {
-                outcomes.add(
-                        new GroupReply.CommitOutcome(Optional.of(commit(commit, offset, decision)), Optional.empty()));
+                outcomes.add(commitIfTopicExists(commit, offset, decision));
             }
         }
         return new GroupReply.OffsetsCommitted(outcomes);
+    }
+
+    private GroupReply kafkaCommit(GroupCommand.KafkaCommit request, DecisionBuilder decision) {
+        GroupCommand.Commit commit = request.commit();
+        Optional<ConsumerGroup> group = table.group(commit.group());
+        if (commit.epoch() < 0 && group.map(ConsumerGroup::isEmpty).orElse(true)) {
+            return commit(new GroupCommand.Commit(commit.group(), "", 0, commit.offsets(), true), decision);
+        } else if (group.isPresent() && !group.get().members().isEmpty()) {
+            return commit(commit, decision);
+        }
+        ClassicError error = classic.checkCommit(request, decision.nowMillis);
+        if (error != ClassicError.NONE) {
+            return ClassicMembership.status(error);
+        }
+        List<GroupReply.CommitOutcome> outcomes = new ArrayList<>();
+        commit.offsets().forEach(offset -> outcomes.add(commitIfTopicExists(commit, offset, decision)));
+        return new GroupReply.OffsetsCommitted(outcomes);
+    }
+
+    private GroupReply.CommitOutcome commitIfTopicExists(
+            GroupCommand.Commit commit, GroupCommand.PartitionOffset offset, DecisionBuilder decision) {
+        return topics.isDeleted(offset.partition())
+                ? notCommitted(new ApiError.UnknownTopic(offset.topic()))
+                : new GroupReply.CommitOutcome(Optional.of(commit(commit, offset, decision)), Optional.empty());
     }
 
     /** Commits one offset, and returns the offset that is committed afterwards. */
@@ -219,7 +272,9 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         if (commit.memberId().isEmpty()) {
             markInUse(name, decision);
         }
-        if (!before.equals(Optional.of(offset.committed()))) {
+        if (offset.committed().offset() < 0) {
+            decision.emit(new CoordinatorRecord.OffsetTombstone(name, offset.partition()));
+        } else if (!before.equals(Optional.of(offset.committed()))) {
             decision.emit(new CoordinatorRecord.OffsetRecord(name, offset.partition(), offset.committed()));
         }
         return offset.committed().offset();
@@ -270,18 +325,71 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 .toList();
     }
 
+    private GroupReply deleteOffsets(GroupCommand.DeleteOffsets delete, DecisionBuilder decision) {
+        ConsumerGroup group = table.group(delete.group()).orElse(null);
+        if (group == null) {
+            return error(new ApiError.UnknownGroup(delete.group()));
+        }
+        Optional<Set<String>> classicTopics =
+                classic.describe(group).map(ClassicMembership::subscribedTopics).orElse(Optional.of(Set.of()));
+        if (classicTopics.isEmpty()) {
+            return error(new ApiError.GroupNotEmpty(group.name(), memberCount(group)));
+        }
+        Set<String> subscribed = new HashSet<>(classicTopics.get());
+        subscribed.addAll(topics.names(group.owners().keySet()).values()); // includes the matches of patterns
+        group.members()
+                .values()
+                .forEach(member -> subscribed.addAll(member.settings().topics()));
+        List<PartitionKey> kept = new ArrayList<>();
+        for (PartitionKey partition : delete.partitions()) {
+            if (topics.withId(partition.topicId())
+                    .filter(topic -> subscribed.contains(topic.name()))
+                    .isPresent()) {
+                kept.add(partition);
+            } else if (group.offsets().containsKey(partition)) {
+                decision.emit(new CoordinatorRecord.OffsetTombstone(group.name(), partition));
+            }
+        }
+        return new GroupReply.OffsetsDeleted(kept);
+    }
+
     // Administration and expiry.
 
+    private int memberCount(ConsumerGroup group) {
+        return group.members().size() + classic.memberCount(group.name());
+    }
+
+    /** As in Kafka, a group that has only had standalone commits counts as a classic group without a protocol type. */
+    private Optional<ClassicGroupMetadata> asClassic(ConsumerGroup group) {
+        return classic.describe(group)
+                .or(() -> Optional.of(ClassicGroupMetadata.empty(0)).filter(empty -> group.epoch() == 0));
+    }
+
+    private GroupReply.Summary summary(ConsumerGroup group) {
+        return new GroupReply.Summary(
+                group.name(),
+                group.state(),
+                memberCount(group),
+                group.protocol(),
+                asClassic(group)
+                        .map(metadata -> new GroupReply.ClassicSummary(metadata.phase(), metadata.protocolType())));
+    }
+
     private GroupReply describe(ConsumerGroup group) {
+        Optional<ClassicGroupMetadata> metadata = classic.describe(group);
+        SortedMap<String, Member> members = metadata.map(known -> ClassicMembership.asNativeMembers(known, topics))
+                .orElseGet(() -> new TreeMap<>(group.members()));
         Set<PartitionKey> named = new TreeSet<>(group.owners().keySet());
+        members.values().forEach(member -> named.addAll(member.ownedSince().keySet()));
         named.addAll(group.offsets().keySet());
         group.members().values().forEach(member -> named.addAll(member.target()));
         return new GroupReply.Described(
                 group.name(),
                 group.state(),
                 group.epoch(),
-                TargetAssignmentBuilder.assignorOf(group),
-                new TreeMap<>(group.members()),
+                group.protocol(),
+                metadata.map(ClassicGroupMetadata::protocol).orElseGet(() -> TargetAssignmentBuilder.assignorOf(group)),
+                members,
                 offsetsOf(group),
                 topics.names(named));
     }
@@ -291,7 +399,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         if (group.isEmpty()) {
             return error(new ApiError.UnknownGroup(delete.group()));
         }
-        int members = group.get().members().size();
+        int members = memberCount(group.get());
         if (members > 0) {
             return error(new ApiError.GroupNotEmpty(delete.group(), members));
         }
@@ -334,6 +442,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     public StateChange<CoordinatorRecord, GroupReply> expire(long nowMillis) {
         DecisionBuilder decision = new DecisionBuilder(table, nowMillis);
         membership.expire(decision);
+        classic.expire(decision);
         if (nowMillis >= emptyRecordedMillis + limits.emptyRecordIntervalMillis()) {
             recordEmptyGroups(decision);
         }

@@ -5,5 +5,12 @@ package io.millrace.broker.coordinator.group.state;
  *
  * @param offset the offset of the next record to read
  * @param metadata an opaque string that the client stores with the offset
+ * @param leaderEpoch the leader epoch of the last record that was read, or -1 if the client sent none (KIP-320)
  */
-public record OffsetAndMetadata(long offset, String metadata) {}
+public record OffsetAndMetadata(long offset, String metadata, int leaderEpoch) {
+    public static final int NO_LEADER_EPOCH = -1;
+
+    public OffsetAndMetadata(long offset, String metadata) {
+        this(offset, metadata, NO_LEADER_EPOCH);
+    }
+}

@@ -1,7 +1,11 @@
 package io.millrace.broker.coordinator.group.classic;
 
-import io.millrace.broker.coordinator.group.classic.ClassicCommand.Identity;
-import io.millrace.broker.coordinator.group.classic.ClassicGroupMetadata.Phase;
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicCommand.Identity;
+import io.millrace.broker.classic.ClassicError;
+import io.millrace.broker.classic.ClassicGroupMetadata;
+import io.millrace.broker.classic.ClassicGroupMetadata.Phase;
+import io.millrace.broker.classic.ClassicReply;
 import io.millrace.protocol.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -128,8 +132,10 @@ final class ClassicSimulation implements ClassicOutput {
                         && running.stream()
                                 .allMatch(member -> member.stable && member.generation == committed.generation()),
                 () -> "the group did not become stable");
-        List<Integer> owned =
-                running.stream().flatMap(member -> member.owned.stream()).sorted().toList();
+        List<Integer> owned = running.stream()
+                .flatMap(member -> member.owned.stream())
+                .sorted()
+                .toList();
         check(
                 owned.equals(IntStream.range(0, SimulatedClassicMember.PARTITIONS)
                         .boxed()

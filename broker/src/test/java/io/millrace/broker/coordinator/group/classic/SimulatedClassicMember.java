@@ -1,7 +1,11 @@
 package io.millrace.broker.coordinator.group.classic;
 
-import io.millrace.broker.coordinator.group.classic.ClassicCommand.IdSource;
-import io.millrace.broker.coordinator.group.classic.ClassicCommand.Identity;
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicCommand.IdSource;
+import io.millrace.broker.classic.ClassicCommand.Identity;
+import io.millrace.broker.classic.ClassicError;
+import io.millrace.broker.classic.ClassicMember;
+import io.millrace.broker.classic.ClassicReply;
 import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.Arrays;

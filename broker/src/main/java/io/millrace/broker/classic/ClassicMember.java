@@ -1,4 +1,4 @@
-package io.millrace.broker.coordinator.group.classic;
+package io.millrace.broker.classic;
 
 import io.millrace.protocol.Bytes;
 import java.nio.charset.StandardCharsets;
@@ -50,7 +50,7 @@ public record ClassicMember(
         return OVERHEAD_BYTES + text.getBytes(StandardCharsets.UTF_8).length;
     }
 
-    boolean isStatic() {
+    public boolean isStatic() {
         return !instanceId.isEmpty();
     }
 }

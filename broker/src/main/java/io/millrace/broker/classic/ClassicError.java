@@ -1,4 +1,4 @@
-package io.millrace.broker.coordinator.group.classic;
+package io.millrace.broker.classic;
 
 /** The result of a classic group request. Each constant has the name and the meaning of a Kafka error code. */
 public enum ClassicError {

@@ -1,4 +1,4 @@
-package io.millrace.broker.coordinator.group.classic;
+package io.millrace.broker.classic;
 
 import io.millrace.protocol.Bytes;
 import java.util.List;
@@ -37,7 +37,7 @@ public record ClassicGroupMetadata(
         assignments = Map.copyOf(assignments);
     }
 
-    static ClassicGroupMetadata empty(int generation) {
+    public static ClassicGroupMetadata empty(int generation) {
         return new ClassicGroupMetadata(generation, Phase.EMPTY, "", "", "", List.of(), Map.of());
     }
 

@@ -1,4 +1,4 @@
-package io.millrace.broker.coordinator.group.classic;
+package io.millrace.broker.classic;
 
 import io.millrace.protocol.Bytes;
 import java.util.List;

@@ -1,0 +1,272 @@
+package io.millrace.broker.api.group;
+
+import static io.millrace.broker.api.group.GroupRequestValidator.check;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
+
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicError;
+import io.millrace.broker.classic.ClassicReply;
+import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
+import io.millrace.broker.coordinator.group.state.GroupCommand;
+import io.millrace.broker.coordinator.group.state.GroupReply;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/**
+ * The operations on committed offsets with Kafka's semantics. They use the same offsets as {@link GroupApi}. Each
+ * partition has its own result, and a commit may rewind an offset or lie beyond the end of the log. Thread-safe.
+ */
+public final class GroupOffsetsApi {
+    private static final int PARTITIONS_MAX = 50_000;
+    private static final int METADATA_BYTES_MAX = 4_096;
+    /** The limit on a commit as a message between brokers, which also bounds its records. */
+    private static final int COMMIT_BYTES_MAX = 3 << 20;
+
+    private static final int ENTRY_OVERHEAD_BYTES = 160;
+    private static final int ESCAPED_CHARACTER_BYTES = 6;
+
+    /** A topic, named by its name or, if that is empty, by its id. */
+    public record TopicRef(String name, long id) {}
+
+    public record PartitionRef(TopicRef topic, int partition) {}
+
+    /** A committed offset. The offset and the leader epoch are -1 if there is none. */
+    public record Position(PartitionRef partition, long offset, int leaderEpoch, String metadata) {}
+
+    /** A fetched offset. With an error, the offset is -1. */
+    public record FetchedPosition(Position position, Optional<ApiError> error) {}
+
+    /**
+     * The result of a commit.
+     *
+     * @param rejection the reason why a classic group rejected the valid partitions
+     * @param errors the errors of single partitions
+     */
+    public record CommitErrors(ClassicError rejection, Map<PartitionRef, ApiError> errors) {}
+
+    /** The result of looking up partitions. Each partition is in one of the maps. */
+    private record Resolved(Map<PartitionRef, PartitionTarget> targets, Map<PartitionRef, ApiError> errors) {}
+
+    private final AccessControl access;
+    private final TopicLookup topics;
+    private final GroupCoordinatorClient groups;
+    private final RequestTimeouts timeouts;
+
+    public GroupOffsetsApi(
+            AccessControl access, TopicLookup topics, GroupCoordinatorClient groups, RequestTimeouts timeouts) {
+        this.access = access;
+        this.topics = topics;
+        this.groups = groups;
+        this.timeouts = timeouts;
+    }
+
+    /**
+     * Commits offsets.
+     *
+     * @param generation the member's generation or epoch; negative for a standalone commit to a group without members
+     */
+    public CompletionStage<CommitErrors> commit(
+            String group,
+            ClassicCommand.Identity sender,
+            int generation,
+            List<Position> positions,
+            RequestContext context) {
+        access.require(context, Operation.READ, Resource.group(group));
+        checkName("group", group);
+        ClassicGroupApi.validate(sender);
+        Resolved resolved = resolve(positions.stream().map(Position::partition).toList(), Operation.READ, context);
+        Map<PartitionRef, ApiError> errors = resolved.errors();
+        Map<PartitionRef, GroupCommand.PartitionOffset> valid = new LinkedHashMap<>();
+        long bytes = 0;
+        for (Position position : positions) {
+            PartitionTarget target = resolved.targets().get(position.partition());
+            int metadataBytes = position.metadata().getBytes(StandardCharsets.UTF_8).length;
+            if (target != null && metadataBytes > METADATA_BYTES_MAX) {
+                errors.put(
+                        position.partition(),
+                        new ApiError.MessageTooLarge("the metadata", metadataBytes, METADATA_BYTES_MAX));
+            } else if (target != null) {
+                OffsetAndMetadata offset =
+                        new OffsetAndMetadata(position.offset(), position.metadata(), position.leaderEpoch());
+                valid.put(position.partition(), new GroupCommand.PartitionOffset(target.key(), target.topic(), offset));
+                long escaped = position.metadata()
+                        .chars()
+                        .filter(c -> c < ' ' || c == '"' || c == '\\' || Character.isSurrogate((char) c))
+                        .count();
+                bytes += ENTRY_OVERHEAD_BYTES
+                        + target.topic().length()
+                        + metadataBytes
+                        + ESCAPED_CHARACTER_BYTES * escaped;
+            }
+        }
+        ClassicGroupApi.checkBytes("the commit", bytes, COMMIT_BYTES_MAX);
+        valid.keySet().removeAll(errors.keySet());
+        if (valid.isEmpty()) {
+            return CompletableFuture.completedFuture(new CommitErrors(ClassicError.NONE, errors));
+        }
+        GroupCommand.Commit commit =
+                new GroupCommand.Commit(group, sender.memberId(), generation, List.copyOf(valid.values()), true);
+        return groups.ask(
+                        group,
+                        new GroupCommand.KafkaCommit(commit, sender.instanceId()),
+                        GroupReply.class,
+                        timeouts.timeoutMillis(context))
+                .thenApply(reply -> {
+                    if (reply instanceof GroupReply.Classic classic) {
+                        return new CommitErrors(((ClassicReply.Status) classic.reply()).error(), errors);
+                    }
+                    var outcomes =
+                            ((GroupReply.OffsetsCommitted) reply).outcomes().iterator();
+                    valid.keySet()
+                            .forEach(partition ->
+                                    outcomes.next().error().ifPresent(error -> errors.put(partition, error)));
+                    return new CommitErrors(ClassicError.NONE, errors);
+                });
+    }
+
+    /**
+     * Fetches committed offsets.
+     *
+     * @param memberId empty unless the caller is a member of a group with server-side assignment
+     * @param partitions empty for all committed offsets in the topics that the caller may describe
+     */
+    public CompletionStage<List<FetchedPosition>> fetch(
+            String group,
+            String memberId,
+            int memberEpoch,
+            Optional<List<PartitionRef>> partitions,
+            RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.group(group));
+        checkName("group", group);
+        checkOptional("member_id", memberId);
+        Resolved resolved = resolve(partitions.orElse(List.of()), Operation.DESCRIBE, context);
+        return groups.ask(
+                        group,
+                        new GroupCommand.FetchOffsets(group, memberId, memberEpoch),
+                        GroupReply.Offsets.class,
+                        timeouts.timeoutMillis(context))
+                .thenApply(offsets -> partitions.isPresent()
+                        ? select(offsets, partitions.get(), resolved)
+                        : visible(offsets, context));
+    }
+
+    private static List<FetchedPosition> select(
+            GroupReply.Offsets offsets, List<PartitionRef> partitions, Resolved resolved) {
+        Map<PartitionKey, OffsetAndMetadata> committed = new HashMap<>();
+        offsets.offsets().forEach(entry -> committed.put(entry.partition(), entry.committed()));
+        return partitions.stream()
+                .distinct()
+                .map(partition -> fetched(
+                        partition,
+                        Optional.ofNullable(resolved.targets().get(partition))
+                                .map(target -> committed.get(target.key()))
+                                .orElse(new OffsetAndMetadata(-1, "")),
+                        Optional.ofNullable(resolved.errors().get(partition))))
+                .toList();
+    }
+
+    private List<FetchedPosition> visible(GroupReply.Offsets offsets, RequestContext context) {
+        Predicate<String> isVisible = access.visibleTopics(context);
+        List<FetchedPosition> positions = new ArrayList<>();
+        for (GroupReply.OffsetEntry entry : offsets.offsets()) {
+            PartitionKey key = entry.partition();
+            String topic = offsets.topicNames().get(key.topicId());
+            if (topic != null && isVisible.test(topic)) {
+                PartitionRef partition = new PartitionRef(new TopicRef(topic, key.topicId()), key.partition());
+                positions.add(fetched(partition, entry.committed(), Optional.empty()));
+            }
+        }
+        return positions;
+    }
+
+    private static FetchedPosition fetched(PartitionRef partition, OffsetAndMetadata offset, Optional<ApiError> error) {
+        return new FetchedPosition(
+                new Position(partition, offset.offset(), offset.leaderEpoch(), offset.metadata()), error);
+    }
+
+    /** Deletes offsets, and returns the errors. GROUP_NOT_EMPTY means that a member subscribes to the topic. */
+    public CompletionStage<Map<PartitionRef, ApiError>> delete(
+            String group, List<PartitionRef> partitions, RequestContext context) {
+        Map<String, ?> details = Map.of("partitions", partitions.size());
+        return access.change(context, Operation.DELETE, Resource.group(group), "delete-offsets", details, () -> {
+            checkName("group", group);
+            Resolved resolved = resolve(partitions, Operation.READ, context);
+            List<PartitionKey> keys = resolved.targets().values().stream()
+                    .map(PartitionTarget::key)
+                    .toList();
+            return groups.ask(
+                            group,
+                            new GroupCommand.DeleteOffsets(group, keys),
+                            GroupReply.OffsetsDeleted.class,
+                            timeouts.timeoutMillis(context))
+                    .thenApply(deleted -> {
+                        Set<PartitionKey> subscribed = Set.copyOf(deleted.subscribed());
+                        resolved.targets().forEach((partition, target) -> {
+                            if (subscribed.contains(target.key())) {
+                                resolved.errors().put(partition, new ApiError.GroupNotEmpty(group, 1));
+                            }
+                        });
+                        return resolved.errors();
+                    });
+        });
+    }
+
+    private Resolved resolve(List<PartitionRef> partitions, Operation operation, RequestContext context) {
+        check(partitions.size() <= PARTITIONS_MAX, "partitions", "must have at most " + PARTITIONS_MAX + " entries");
+        ClusterMetadata metadata = topics.metadata();
+        Map<Long, String> namesById = new HashMap<>();
+        if (partitions.stream().anyMatch(partition -> partition.topic().name().isEmpty())) {
+            metadata.topics().values().forEach(topic -> namesById.put(topic.id(), topic.name()));
+        }
+        Function<PartitionRef, String> nameOf =
+                partition -> partition.topic().name().isEmpty()
+                        ? namesById.getOrDefault(partition.topic().id(), "")
+                        : partition.topic().name();
+        Map<String, ApiError> denied = access.deniedTopics(
+                context, operation, partitions.stream().map(nameOf).filter(name -> !name.isEmpty()));
+        Resolved resolved = new Resolved(new LinkedHashMap<>(), new HashMap<>());
+        for (PartitionRef partition : partitions) {
+            String name = nameOf.apply(partition);
+            TopicMetadata topic =
+                    TopicName.isInternal(name) ? null : metadata.topic(name).orElse(null);
+            ApiError denial = denied.get(name);
+            if (denial != null) {
+                resolved.errors().put(partition, denial);
+            } else if (topic == null) {
+                resolved.errors().put(partition, new ApiError.UnknownTopic(name));
+            } else if (!topic.hasPartition(partition.partition())) {
+                resolved.errors()
+                        .put(
+                                partition,
+                                new ApiError.UnknownPartition(name, partition.partition(), topic.partitionCount()));
+            } else {
+                resolved.targets().put(partition, new PartitionTarget(name, topic.id(), partition.partition()));
+            }
+        }
+        return resolved;
+    }
+}

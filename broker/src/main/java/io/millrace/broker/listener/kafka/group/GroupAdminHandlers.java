@@ -1,0 +1,205 @@
+package io.millrace.broker.listener.kafka.group;
+
+import static io.millrace.broker.listener.kafka.group.GroupCalls.call;
+import static io.millrace.broker.listener.kafka.group.GroupCalls.code;
+import static io.millrace.broker.listener.kafka.group.GroupCalls.each;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.group.ClassicGroupApi;
+import io.millrace.broker.classic.ClassicGroupMetadata;
+import io.millrace.broker.classic.ClassicGroupMetadata.Phase;
+import io.millrace.broker.classic.ClassicMember;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.shaded.kafka.common.acl.AclOperation;
+import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
+import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData;
+import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData.DeletableGroupResult;
+import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData.DeletableGroupResultCollection;
+import io.millrace.shaded.kafka.common.message.DescribeGroupsRequestData;
+import io.millrace.shaded.kafka.common.message.DescribeGroupsResponseData;
+import io.millrace.shaded.kafka.common.message.DescribeGroupsResponseData.DescribedGroup;
+import io.millrace.shaded.kafka.common.message.DescribeGroupsResponseData.DescribedGroupMember;
+import io.millrace.shaded.kafka.common.message.FindCoordinatorRequestData;
+import io.millrace.shaded.kafka.common.message.FindCoordinatorResponseData;
+import io.millrace.shaded.kafka.common.message.FindCoordinatorResponseData.Coordinator;
+import io.millrace.shaded.kafka.common.message.ListGroupsRequestData;
+import io.millrace.shaded.kafka.common.message.ListGroupsResponseData;
+import io.millrace.shaded.kafka.common.message.ListGroupsResponseData.ListedGroup;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** The handlers of FindCoordinator, DescribeGroups, ListGroups and DeleteGroups. */
+final class GroupAdminHandlers {
+    private static final byte GROUP_KEY_TYPE = 0;
+    private static final int FIND_BATCH_VERSION = 4;
+    private static final int DESCRIBE_NOT_FOUND_VERSION = 6;
+
+    private final Apis apis;
+
+    GroupAdminHandlers(Apis apis) {
+        this.apis = apis;
+    }
+
+    CompletionStage<FindCoordinatorResponseData> findCoordinator(
+            FindCoordinatorRequestData data, KafkaRequest request) {
+        if (request.version() >= FIND_BATCH_VERSION) {
+            return each(data.coordinatorKeys().stream().distinct(), key -> find(data.keyType(), key, request))
+                    .thenApply(new FindCoordinatorResponseData()::setCoordinators);
+        }
+        return find(data.keyType(), data.key(), request).thenApply(found -> new FindCoordinatorResponseData()
+                .setErrorCode(found.errorCode())
+                .setErrorMessage(found.errorMessage())
+                .setNodeId(found.nodeId())
+                .setHost(found.host())
+                .setPort(found.port()));
+    }
+
+    private CompletionStage<Coordinator> find(byte keyType, String key, KafkaRequest request) {
+        Coordinator result =
+                new Coordinator().setKey(key).setNodeId(-1).setPort(-1).setErrorMessage(null);
+        if (keyType != GROUP_KEY_TYPE) {
+            return CompletableFuture.completedFuture(result.setErrorCode(Errors.INVALID_REQUEST.code())
+                    .setErrorMessage("Millrace does not support Kafka transactions or share groups."));
+        }
+        return call(
+                request,
+                () -> apis.classicGroups().findCoordinator(key, request.context()),
+                found -> result.setNodeId(found.broker()).setHost(found.host()).setPort(found.port()),
+                error -> result.setErrorMessage(KafkaErrors.message(error))
+                        .setErrorCode(
+                                code(error) == Errors.NOT_COORDINATOR.code()
+                                        ? Errors.COORDINATOR_NOT_AVAILABLE.code()
+                                        : code(error)));
+    }
+
+    CompletionStage<DescribeGroupsResponseData> describe(DescribeGroupsRequestData data, KafkaRequest request) {
+        return each(
+                        data.groups().stream().distinct(),
+                        group -> call(
+                                request,
+                                () -> apis.classicGroups().describe(group, request.context()),
+                                found -> data.includeAuthorizedOperations()
+                                        ? described(group, found)
+                                                .setAuthorizedOperations(authorizedOperations(group, request))
+                                        : described(group, found),
+                                error -> notDescribed(group, error, request)))
+                .thenApply(new DescribeGroupsResponseData()::setGroups);
+    }
+
+    /** As in Kafka, only a stable group shows its protocol, subscriptions and assignments. */
+    private static DescribedGroup described(String name, ClassicGroupMetadata group) {
+        boolean stable = group.phase() == Phase.STABLE;
+        DescribedGroup result = new DescribedGroup()
+                .setGroupId(name)
+                .setGroupState(stateName(group.phase()))
+                .setProtocolType(group.protocolType())
+                .setProtocolData(stable ? group.protocol() : "");
+        for (ClassicMember member : group.members()) {
+            DescribedGroupMember described = new DescribedGroupMember()
+                    .setMemberId(member.id())
+                    .setGroupInstanceId(GroupCalls.orNull(member.instanceId()))
+                    .setClientId(member.clientId())
+                    .setClientHost(member.clientHost());
+            if (stable) {
+                described
+                        .setMemberMetadata(member.metadata(group.protocol())
+                                .orElse(Bytes.EMPTY)
+                                .toByteArray())
+                        .setMemberAssignment(group.assignment(member.id()).toByteArray());
+            }
+            result.members().add(described);
+        }
+        return result;
+    }
+
+    private static DescribedGroup notDescribed(String group, ApiError error, KafkaRequest request) {
+        DescribedGroup result = new DescribedGroup().setGroupId(group).setGroupState("Dead");
+        if (request.version() >= DESCRIBE_NOT_FOUND_VERSION) {
+            return result.setErrorCode(code(error)).setErrorMessage(KafkaErrors.message(error));
+        }
+        return error instanceof ApiError.UnknownGroup ? result : result.setErrorCode(code(error));
+    }
+
+    private int authorizedOperations(String group, KafkaRequest request) {
+        return Stream.of(Operation.READ, Operation.DELETE, Operation.DESCRIBE)
+                .filter(operation -> apis.access().allows(request.context(), operation, Resource.group(group)))
+                .mapToInt(
+                        operation -> 1 << AclOperation.valueOf(operation.name()).code())
+                .sum();
+    }
+
+    CompletionStage<ListGroupsResponseData> list(ListGroupsRequestData data, KafkaRequest request) {
+        Predicate<String> states = filter(data.statesFilter());
+        Predicate<String> types = filter(data.typesFilter());
+        ListGroupsResponseData response = new ListGroupsResponseData();
+        return call(
+                request,
+                () -> apis.classicGroups().listLocal(request.context()),
+                groups -> response.setGroups(groups.stream()
+                        .map(GroupAdminHandlers::listed)
+                        .filter(group -> states.test(group.groupState()) && types.test(group.groupType()))
+                        .toList()),
+                // Clients send this request to each broker, and retry it only after this error.
+                error -> response.setErrorCode(
+                        code(error) == Errors.NOT_COORDINATOR.code()
+                                ? Errors.COORDINATOR_LOAD_IN_PROGRESS.code()
+                                : code(error)));
+    }
+
+    private static Predicate<String> filter(List<String> accepted) {
+        Set<String> names = new TreeSet<>(String.CASE_INSENSITIVE_ORDER);
+        accepted.forEach(name -> names.add(name.strip()));
+        return name -> names.isEmpty() || names.contains(name);
+    }
+
+    /** Native groups have the type {@code consumer}, because the coordinator assigns their partitions. */
+    private static ListedGroup listed(ClassicGroupApi.GroupOverview group) {
+        String state =
+                switch (group.state()) {
+                    case EMPTY -> "Empty";
+                    case REBALANCING -> "Reconciling";
+                    case STABLE -> "Stable";
+                };
+        return new ListedGroup()
+                .setGroupId(group.group())
+                .setProtocolType(group.protocolType())
+                .setGroupType(group.phase().isPresent() ? "classic" : "consumer")
+                .setGroupState(group.phase().map(GroupAdminHandlers::stateName).orElse(state));
+    }
+
+    private static String stateName(Phase phase) {
+        return switch (phase) {
+            case EMPTY -> "Empty";
+            case PREPARING_REBALANCE -> "PreparingRebalance";
+            case COMPLETING_REBALANCE -> "CompletingRebalance";
+            case STABLE -> "Stable";
+        };
+    }
+
+    CompletionStage<DeleteGroupsResponseData> delete(DeleteGroupsRequestData data, KafkaRequest request) {
+        return each(data.groupsNames().stream().distinct(), group -> {
+                    DeleteGroupRequest delete =
+                            DeleteGroupRequest.newBuilder().setGroup(group).build();
+                    DeletableGroupResult result = new DeletableGroupResult().setGroupId(group);
+                    return call(
+                            request,
+                            () -> apis.groups().deleteGroup(delete, request.context()),
+                            done -> result,
+                            error -> result.setErrorCode(code(error)));
+                })
+                .thenApply(results -> new DeleteGroupsResponseData()
+                        .setResults(new DeletableGroupResultCollection(results.iterator())));
+    }
+}

@@ -1,0 +1,71 @@
+package io.millrace.broker.listener.kafka.group;
+
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicError;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.shaded.kafka.common.errors.RetriableException;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The steps that the group handlers share: calling the API, and choosing Kafka's error code for a failure. */
+final class GroupCalls {
+    private GroupCalls() {}
+
+    /** Calls an operation, which may throw or fail, and converts either outcome to a response. */
+    static <T, R> CompletionStage<R> call(
+            KafkaRequest request,
+            Supplier<CompletionStage<T>> operation,
+            Function<T, R> onSuccess,
+            Function<ApiError, R> onError) {
+        return CompletableFuture.completedFuture(operation)
+                .thenCompose(Supplier::get)
+                .handle((result, thrown) ->
+                        thrown == null ? onSuccess.apply(result) : onError.apply(request.error(thrown)));
+    }
+
+    /** Starts a call for each key, and returns the results in the same order. */
+    static <K, R> CompletionStage<List<R>> each(Stream<K> keys, Function<K, CompletionStage<R>> call) {
+        List<CompletableFuture<R>> calls =
+                keys.map(key -> call.apply(key).toCompletableFuture()).toList();
+        return CompletableFuture.allOf(calls.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> calls.stream().map(CompletableFuture::join).toList());
+    }
+
+    /**
+     * Returns the code for an error of a whole group. Every temporary failure becomes NOT_COORDINATOR, because that is
+     * the only retriable code that all clients accept in all group responses.
+     */
+    static short code(ApiError error) {
+        if (error instanceof ApiError.InvalidRequest invalid && invalid.field().equals("group")) {
+            return Errors.INVALID_GROUP_ID.code();
+        } else if (error instanceof ApiError.FencedMemberEpoch) {
+            return Errors.STALE_MEMBER_EPOCH.code();
+        }
+        Errors mapped = KafkaErrors.of(error);
+        return (mapped.exception() instanceof RetriableException ? Errors.NOT_COORDINATOR : mapped).code();
+    }
+
+    static short code(ClassicError error) {
+        return Errors.valueOf(error.name()).code();
+    }
+
+    static ClassicCommand.Identity identity(String memberId, @Nullable String instanceId) {
+        return new ClassicCommand.Identity(memberId, orEmpty(instanceId));
+    }
+
+    static String orEmpty(@Nullable String text) {
+        return text == null ? "" : text;
+    }
+
+    static @Nullable String orNull(String text) {
+        return text.isEmpty() ? null : text;
+    }
+}

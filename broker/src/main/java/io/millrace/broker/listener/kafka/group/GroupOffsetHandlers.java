@@ -1,0 +1,251 @@
+package io.millrace.broker.listener.kafka.group;
+
+import static io.millrace.broker.listener.kafka.group.GroupCalls.call;
+import static io.millrace.broker.listener.kafka.group.GroupCalls.code;
+import static io.millrace.broker.listener.kafka.group.GroupCalls.orEmpty;
+
+import io.millrace.broker.api.group.GroupOffsetsApi;
+import io.millrace.broker.api.group.GroupOffsetsApi.FetchedPosition;
+import io.millrace.broker.api.group.GroupOffsetsApi.PartitionRef;
+import io.millrace.broker.api.group.GroupOffsetsApi.Position;
+import io.millrace.broker.api.group.GroupOffsetsApi.TopicRef;
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.shaded.kafka.common.Uuid;
+import io.millrace.shaded.kafka.common.message.OffsetCommitRequestData;
+import io.millrace.shaded.kafka.common.message.OffsetCommitRequestData.OffsetCommitRequestPartition;
+import io.millrace.shaded.kafka.common.message.OffsetCommitRequestData.OffsetCommitRequestTopic;
+import io.millrace.shaded.kafka.common.message.OffsetCommitResponseData;
+import io.millrace.shaded.kafka.common.message.OffsetCommitResponseData.OffsetCommitResponsePartition;
+import io.millrace.shaded.kafka.common.message.OffsetCommitResponseData.OffsetCommitResponseTopic;
+import io.millrace.shaded.kafka.common.message.OffsetDeleteRequestData;
+import io.millrace.shaded.kafka.common.message.OffsetDeleteResponseData;
+import io.millrace.shaded.kafka.common.message.OffsetDeleteResponseData.OffsetDeleteResponsePartition;
+import io.millrace.shaded.kafka.common.message.OffsetDeleteResponseData.OffsetDeleteResponseTopic;
+import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData;
+import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestGroup;
+import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopics;
+import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData;
+import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseGroup;
+import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponsePartition;
+import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponsePartitions;
+import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseTopic;
+import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseTopics;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/** The handlers of OffsetCommit, OffsetFetch and OffsetDelete. */
+final class GroupOffsetHandlers {
+    private static final int FETCH_GROUP_ERROR_VERSION = 2;
+    private static final int FETCH_BATCH_VERSION = 8;
+    private static final int TOPIC_ID_VERSION = 10;
+
+    private final GroupOffsetsApi api;
+    private final TopicIds topicIds;
+
+    GroupOffsetHandlers(GroupOffsetsApi api, TopicIds topicIds) {
+        this.api = api;
+        this.topicIds = topicIds;
+    }
+
+    /** No topic has the id -1, which stands for a UUID from another cluster. */
+    private TopicRef topic(String name, Uuid id) {
+        return new TopicRef(
+                name, id.equals(Uuid.ZERO_UUID) ? -1 : topicIds.toTopicId(id).orElse(-1));
+    }
+
+    private static short partitionCode(ApiError error, KafkaRequest request) {
+        if (error instanceof ApiError.UnknownTopic && request.version() >= TOPIC_ID_VERSION) {
+            return Errors.UNKNOWN_TOPIC_ID.code();
+        } else if (error instanceof ApiError.MessageTooLarge) {
+            return Errors.OFFSET_METADATA_TOO_LARGE.code();
+        } else if (error instanceof ApiError.GroupNotEmpty) {
+            return Errors.GROUP_SUBSCRIBED_TO_TOPIC.code();
+        }
+        return KafkaErrors.of(error).code();
+    }
+
+    CompletionStage<OffsetCommitResponseData> commit(OffsetCommitRequestData data, KafkaRequest request) {
+        List<Position> positions = new ArrayList<>();
+        for (OffsetCommitRequestTopic topic : data.topics()) {
+            TopicRef ref = topic(topic.name(), topic.topicId());
+            topic.partitions()
+                    .forEach(partition -> positions.add(new Position(
+                            new PartitionRef(ref, partition.partitionIndex()),
+                            partition.committedOffset(),
+                            partition.committedLeaderEpoch(),
+                            orEmpty(partition.committedMetadata()))));
+        }
+        ClassicCommand.Identity sender = GroupCalls.identity(data.memberId(), data.groupInstanceId());
+        return call(
+                request,
+                () -> api.commit(
+                        data.groupId(), sender, data.generationIdOrMemberEpoch(), positions, request.context()),
+                result -> committed(data, result.errors(), code(result.rejection()), request),
+                error -> committed(data, Map.of(), commitCode(error), request));
+    }
+
+    private static short commitCode(ApiError error) {
+        if (error instanceof ApiError.GroupNotEmpty) {
+            return Errors.UNKNOWN_MEMBER_ID.code();
+        }
+        return error instanceof ApiError.MessageTooLarge ? Errors.INVALID_COMMIT_OFFSET_SIZE.code() : code(error);
+    }
+
+    private OffsetCommitResponseData committed(
+            OffsetCommitRequestData data, Map<PartitionRef, ApiError> errors, short otherwise, KafkaRequest request) {
+        OffsetCommitResponseData response = new OffsetCommitResponseData();
+        for (OffsetCommitRequestTopic topic : data.topics()) {
+            TopicRef ref = topic(topic.name(), topic.topicId());
+            OffsetCommitResponseTopic result =
+                    new OffsetCommitResponseTopic().setName(topic.name()).setTopicId(topic.topicId());
+            for (OffsetCommitRequestPartition partition : topic.partitions()) {
+                ApiError error = errors.get(new PartitionRef(ref, partition.partitionIndex()));
+                result.partitions()
+                        .add(new OffsetCommitResponsePartition()
+                                .setPartitionIndex(partition.partitionIndex())
+                                .setErrorCode(error == null ? otherwise : partitionCode(error, request)));
+            }
+            response.topics().add(result);
+        }
+        return response;
+    }
+
+    CompletionStage<OffsetFetchResponseData> fetch(OffsetFetchRequestData data, KafkaRequest request) {
+        if (request.version() >= FETCH_BATCH_VERSION) {
+            Set<String> seen = new HashSet<>();
+            return GroupCalls.each(
+                            data.groups().stream().filter(group -> seen.add(group.groupId())),
+                            group -> fetchGroup(group, request))
+                    .thenApply(new OffsetFetchResponseData()::setGroups);
+        }
+        OffsetFetchRequestGroup group = new OffsetFetchRequestGroup()
+                .setGroupId(data.groupId())
+                .setTopics(
+                        data.topics() == null
+                                ? null
+                                : data.topics().stream()
+                                        .map(topic -> new OffsetFetchRequestTopics()
+                                                .setName(topic.name())
+                                                .setPartitionIndexes(topic.partitionIndexes()))
+                                        .toList());
+        return fetchGroup(group, request).thenApply(result -> new OffsetFetchResponseData()
+                .setErrorCode(result.errorCode())
+                .setTopics(result.topics().stream()
+                        .map(GroupOffsetHandlers::unbatched)
+                        .toList()));
+    }
+
+    private static OffsetFetchResponseTopic unbatched(OffsetFetchResponseTopics topic) {
+        return new OffsetFetchResponseTopic()
+                .setName(topic.name())
+                .setPartitions(topic.partitions().stream()
+                        .map(partition -> new OffsetFetchResponsePartition()
+                                .setPartitionIndex(partition.partitionIndex())
+                                .setCommittedOffset(partition.committedOffset())
+                                .setCommittedLeaderEpoch(partition.committedLeaderEpoch())
+                                .setMetadata(partition.metadata())
+                                .setErrorCode(partition.errorCode()))
+                        .toList());
+    }
+
+    private CompletionStage<OffsetFetchResponseGroup> fetchGroup(OffsetFetchRequestGroup group, KafkaRequest request) {
+        Map<TopicRef, Uuid> requestedIds = new HashMap<>();
+        List<PartitionRef> partitions = new ArrayList<>();
+        for (OffsetFetchRequestTopics topic :
+                Objects.requireNonNullElse(group.topics(), List.<OffsetFetchRequestTopics>of())) {
+            TopicRef ref = topic(topic.name(), topic.topicId());
+            requestedIds.put(ref, topic.topicId());
+            topic.partitionIndexes().forEach(partition -> partitions.add(new PartitionRef(ref, partition)));
+        }
+        String memberId = group.memberEpoch() < 0 ? "" : orEmpty(group.memberId());
+        Optional<List<PartitionRef>> selection = group.topics() == null ? Optional.empty() : Optional.of(partitions);
+        OffsetFetchResponseGroup response = new OffsetFetchResponseGroup().setGroupId(group.groupId());
+        return call(
+                request,
+                () -> api.fetch(group.groupId(), memberId, group.memberEpoch(), selection, request.context()),
+                fetched -> response.setTopics(byTopic(fetched, requestedIds, error -> fetchCode(error, request))),
+                error -> {
+                    // Version 1 can report an error only for each partition.
+                    List<FetchedPosition> failed = request.version() >= FETCH_GROUP_ERROR_VERSION
+                            ? List.of()
+                            : partitions.stream()
+                                    .map(partition -> new FetchedPosition(
+                                            new Position(partition, -1, -1, ""), Optional.of(error)))
+                                    .toList();
+                    short code = code(error);
+                    return response.setErrorCode(code).setTopics(byTopic(failed, requestedIds, same -> code));
+                });
+    }
+
+    /** As in Kafka, a partition that does not exist has no offset and no error. An unknown topic id is an error. */
+    private static short fetchCode(ApiError error, KafkaRequest request) {
+        short code = partitionCode(error, request);
+        return code == Errors.UNKNOWN_TOPIC_OR_PARTITION.code() ? Errors.NONE.code() : code;
+    }
+
+    private List<OffsetFetchResponseTopics> byTopic(
+            List<FetchedPosition> fetched, Map<TopicRef, Uuid> requestedIds, Function<ApiError, Short> codes) {
+        Map<TopicRef, OffsetFetchResponseTopics> topics = new LinkedHashMap<>();
+        for (FetchedPosition one : fetched) {
+            Position position = one.position();
+            OffsetFetchResponseTopics topic =
+                    topics.computeIfAbsent(position.partition().topic(), ref -> new OffsetFetchResponseTopics()
+                            .setName(ref.name())
+                            .setTopicId(Objects.requireNonNullElseGet(
+                                    requestedIds.get(ref), () -> topicIds.toUuid(ref.id()))));
+            topic.partitions()
+                    .add(new OffsetFetchResponsePartitions()
+                            .setPartitionIndex(position.partition().partition())
+                            .setCommittedOffset(position.offset())
+                            .setCommittedLeaderEpoch(position.leaderEpoch())
+                            .setMetadata(position.metadata())
+                            .setErrorCode(one.error().map(codes).orElse(Errors.NONE.code())));
+        }
+        return List.copyOf(topics.values());
+    }
+
+    CompletionStage<OffsetDeleteResponseData> delete(OffsetDeleteRequestData data, KafkaRequest request) {
+        List<PartitionRef> partitions = data.topics().stream()
+                .flatMap(topic -> topic.partitions().stream()
+                        .map(partition ->
+                                new PartitionRef(topic(topic.name(), Uuid.ZERO_UUID), partition.partitionIndex())))
+                .distinct()
+                .toList();
+        OffsetDeleteResponseData response = new OffsetDeleteResponseData();
+        Function<Map<PartitionRef, ApiError>, OffsetDeleteResponseData> deleted = errors -> {
+            for (PartitionRef partition : partitions) {
+                String name = partition.topic().name();
+                if (response.topics().find(name) == null) {
+                    response.topics().add(new OffsetDeleteResponseTopic().setName(name));
+                }
+                ApiError error = errors.get(partition);
+                response.topics()
+                        .find(name)
+                        .partitions()
+                        .add(new OffsetDeleteResponsePartition()
+                                .setPartitionIndex(partition.partition())
+                                .setErrorCode(error == null ? Errors.NONE.code() : partitionCode(error, request)));
+            }
+            return response;
+        };
+        return call(
+                request,
+                () -> api.delete(data.groupId(), partitions, request.context()),
+                deleted,
+                error -> response.setErrorCode(code(error)));
+    }
+}
