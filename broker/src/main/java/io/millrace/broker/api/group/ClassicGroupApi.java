@@ -4,6 +4,7 @@ import static io.millrace.broker.api.group.GroupRequestValidator.check;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
 
+import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;

@@ -177,7 +177,7 @@ public final class ConsumerGroupApi {
         checkName("group", group);
         return groups.ask(group, new GroupCommand.Describe(group), GroupReply.Described.class, timeout(context))
                 .thenApply(described -> {
-                    if (described.members().isEmpty()) {
+                    if (described.members().isEmpty() || described.usesClassicProtocol()) {
                         return Optional.empty();
                     }
                     groupAccess.requireDescription(context, described);

@@ -4,6 +4,8 @@ import static io.millrace.broker.coordinator.group.GroupCoordinator.MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicReply;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.runtime.CoordinatorJson;

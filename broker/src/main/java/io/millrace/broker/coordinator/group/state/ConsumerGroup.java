@@ -14,6 +14,8 @@ import java.util.TreeMap;
 
 /** The state of one consumer group, built from its coordinator records. */
 public final class ConsumerGroup {
+    static final String CLASSIC_PREFIX = "classic/";
+
     private final String name;
     private long epoch;
     private long emptyMillis;
@@ -92,7 +94,7 @@ public final class ConsumerGroup {
     /** Returns the name of the protocol that the members use, or an empty string if there are no members. */
     String protocol() {
         if (hasClassicMembers()) {
-            return "classic/" + classic.orElseThrow().protocolType();
+            return CLASSIC_PREFIX + classic.orElseThrow().protocolType();
         }
         return members.values().stream()
                 .findFirst()

@@ -100,5 +100,10 @@ public sealed interface GroupReply {
             SortedMap<String, Member> members,
             List<OffsetEntry> offsets,
             SortedMap<Long, String> topicNames)
-            implements GroupReply {}
+            implements GroupReply {
+        /** Returns whether the members are classic ones, which are presented like native members. */
+        public boolean usesClassicProtocol() {
+            return protocol.startsWith(ConsumerGroup.CLASSIC_PREFIX);
+        }
+    }
 }
