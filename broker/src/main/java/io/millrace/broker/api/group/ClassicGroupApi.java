@@ -4,7 +4,6 @@ import static io.millrace.broker.api.group.GroupRequestValidator.check;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
 
-import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
@@ -20,6 +19,7 @@ import io.millrace.broker.coordinator.group.classic.ClassicGroups;
 import io.millrace.broker.coordinator.group.classic.ConsumerProtocol;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
+import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
