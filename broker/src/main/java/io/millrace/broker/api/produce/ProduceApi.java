@@ -21,6 +21,8 @@ import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.TimestampType;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.InitProducerRequest;
@@ -139,7 +141,7 @@ public final class ProduceApi {
      *
      * @param batches the caller must not use these bytes afterwards
      */
-    public CompletionStage<ProduceResponse> produceAsLeader(
+    public CompletionStage<Written> produceAsLeader(
             String topic, int partition, Bytes batches, RequestContext caller, WriteContext context) {
         ProduceRequest request = ProduceRequest.newBuilder()
                 .setTopic(topic)
@@ -152,8 +154,21 @@ public final class ProduceApi {
                         new SequenceGaps.Key(topic, partition),
                         batches,
                         () -> produce(request, timeouts.timeoutMillis(caller), context, reservation, true))
-                .whenComplete((response, thrown) -> reservation.release());
+                .whenComplete((response, thrown) -> reservation.release())
+                .thenApply(response -> {
+                    RecordBatch first = RecordBatch.at(batches, 0); // the validator has set the time in place
+                    boolean stamped =
+                            first.timestampType() == TimestampType.LOG_APPEND_TIME && !response.getDuplicate();
+                    return new Written(response, stamped ? first.maxTimestampMillis() : RecordBatch.NO_TIMESTAMP);
+                });
     }
+
+    /**
+     * The result of {@link #produceAsLeader}.
+     *
+     * @param logAppendTimeMillis -1 if the records keep their own timestamps, or if an earlier attempt wrote them
+     */
+    public record Written(ProduceResponse response, long logAppendTimeMillis) {}
 
     /** Returns how long the caller's next write would have to wait for its quota, in milliseconds. */
     public long quotaWaitMillis(RequestContext caller) {

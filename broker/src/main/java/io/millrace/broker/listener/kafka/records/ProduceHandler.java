@@ -77,8 +77,9 @@ final class ProduceHandler {
                     writes.add(api.produceAsLeader(
                                     name, partition.index(), batches(partition.records()), caller, request.writes())
                             .thenAccept(written -> {
-                                result.setBaseOffset(baseOffset(written));
-                                waitedMillis.accumulateAndGet(written.getThrottleMillis(), Math::max);
+                                result.setBaseOffset(baseOffset(written.response()))
+                                        .setLogAppendTimeMs(written.logAppendTimeMillis());
+                                waitedMillis.accumulateAndGet(written.response().getThrottleMillis(), Math::max);
                             })
                             .exceptionallyCompose(
                                     thrown -> fail(result, name, request.error(thrown), request.version()))

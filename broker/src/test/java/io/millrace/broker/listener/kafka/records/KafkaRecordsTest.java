@@ -422,6 +422,8 @@ class KafkaRecordsTest {
         assertThat(writeError(topic, batch("x".repeat(MIB)))).isEqualTo(Errors.MESSAGE_TOO_LARGE);
         assertThat(writeError(topic, withTimestamps(Long.MAX_VALUE / 2))).isEqualTo(Errors.INVALID_TIMESTAMP);
         assertThat(writeError("__groups", batch("a"))).isEqualTo(Errors.INVALID_TOPIC_EXCEPTION);
+        assertThat(writeError(createTopic(broker, 1, 1, Map.of("cleanup.policy", "compact")), batch("no key")))
+                .isEqualTo(Errors.INVALID_RECORD);
         Map<String, byte[]> invalid = Map.of(
                 "empty", new byte[0],
                 "truncated", Arrays.copyOf(batch("a"), 30),
@@ -446,6 +448,18 @@ class KafkaRecordsTest {
         List<RecordBatch> stored = batches(read(fetch(topic, at(0, 0))).get(0));
         stored.forEach(RecordBatch::validate);
         assertThat(stored).extracting(RecordBatch::maxTimestampMillis).containsExactly(30L, 40L, 55L);
+    }
+
+    @Test
+    void responseHasTheLogAppendTime() throws IOException {
+        String topic = createTopic(broker, 1, 1, Map.of("message.timestamp.type", "LogAppendTime"));
+
+        long reported = write(topic, 0, batch("a")).logAppendTimeMs();
+
+        assertThat(reported)
+                .isGreaterThan(42)
+                .isEqualTo(listOffset(client, topic, 0, 11).timestamp());
+        assertThat(write(topic(1), 0, batch("a")).logAppendTimeMs()).isEqualTo(-1);
     }
 
     /** Pitfall 19. */
