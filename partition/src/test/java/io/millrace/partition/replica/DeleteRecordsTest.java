@@ -175,7 +175,7 @@ class DeleteRecordsTest {
             ActorRef<PartitionCommand> leader = group.awaitLeader(0).leaderRef().orElseThrow();
             group.setSegments(new SegmentPolicy(OptionalLong.of(SMALL_SEGMENT), 60_000));
             group.replica(1).tell(new PartitionControl.ApplyRetention(1_000_000));
-            group.status(1); // the log writer has the new size before the next request
+            group.produce(leader, "x");
             group.produce(leader, "x".repeat(SMALL_SEGMENT));
             group.produce(leader, "x");
             long segments = segmentFiles();

@@ -397,7 +397,7 @@ paths:
                 type: object
                 additionalProperties: false
                 properties:
-                  logStartOffset: {type: string, description: A 64-bit integer}
+                  logStartOffset: {type: integer, format: int64}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/transfer-leader:
     post:

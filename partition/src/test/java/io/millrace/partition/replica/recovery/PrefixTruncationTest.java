@@ -12,7 +12,7 @@ class PrefixTruncationTest {
         PrefixTruncation decision = new PrefixTruncation(77);
         assertThat(PrefixTruncation.decode(decision.encode())).isEqualTo(decision);
         byte[] later = decision.encode().toByteArray();
-        later[0] = 2;
+        later[0] = 3;
         assertThatIllegalArgumentException().isThrownBy(() -> PrefixTruncation.decode(Payload.wrap(later)));
         assertThatIllegalArgumentException().isThrownBy(() -> PrefixTruncation.decode(Payload.EMPTY));
     }
