@@ -11,7 +11,6 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.TopicName;
@@ -161,10 +160,9 @@ public final class AdminApi {
     }
 
     /** Returns all settings of a topic, including the defaults. */
-    public List<TopicSettings.Description> describeTopicSettings(String topic, RequestContext context) {
+    public List<TopicSettingValue> describeTopicSettings(String topic, RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.topic(topic));
-        return TopicSettings.of(topics.topic(topic).settings())
-                .describe(settings.get().topicSettingDefaults());
+        return TopicSettingValue.allOf(topics.topic(topic).settings(), settings.get());
     }
 
     public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, RequestContext context) {

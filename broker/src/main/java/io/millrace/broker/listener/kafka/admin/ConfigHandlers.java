@@ -1,13 +1,11 @@
 package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.admin.TopicSettingValue;
 import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.controller.metadata.TopicSetting;
-import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
 import io.millrace.protocol.v1.AlterTopicRequest;
@@ -29,10 +27,8 @@ import io.millrace.shaded.kafka.common.message.IncrementalAlterConfigsResponseDa
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigType;
-import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -41,7 +37,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The handlers of DescribeConfigs, AlterConfigs and IncrementalAlterConfigs, for topics and brokers. */
@@ -78,12 +73,6 @@ final class ConfigHandlers {
 
     static DescribeConfigsSynonym synonym(String name, @Nullable String value, ConfigSource source) {
         return new DescribeConfigsSynonym().setName(name).setValue(value).setSource(source.id());
-    }
-
-    /** Returns the values of a topic without overrides. */
-    static Map<TopicSetting, String> topicDefaults(BrokerSettings broker) {
-        return TopicSettings.DEFAULT.describe(broker.topicSettingDefaults()).stream()
-                .collect(Collectors.toMap(TopicSettings.Description::setting, TopicSettings.Description::value));
     }
 
     CompletionStage<DescribeConfigsResponseData> describe(DescribeConfigsRequestData data, KafkaRequest request) {
@@ -125,22 +114,14 @@ final class ConfigHandlers {
     }
 
     private List<DescribeConfigsResourceResult> topicConfigs(String topic, RequestContext context) {
-        List<TopicSettings.Description> settings = apis.admin().describeTopicSettings(topic, context);
-        Map<TopicSetting, String> defaults = topicDefaults(live.get());
-        return settings.stream()
+        return apis.admin().describeTopicSettings(topic, context).stream()
                 .map(one -> {
-                    TopicSetting setting = one.setting();
                     ConfigSource source = one.isOverridden() ? ConfigSource.TOPIC_CONFIG : ConfigSource.DEFAULT_CONFIG;
-                    var config = config(
-                            setting.key(),
-                            one.value(),
-                            source,
-                            ConfigType.valueOf(setting.type().name()));
-                    if (one.isOverridden() && defaults.containsKey(setting)) {
-                        config.synonyms()
-                                .add(synonym(setting.key(), defaults.get(setting), ConfigSource.DEFAULT_CONFIG));
+                    var config = config(one.name(), one.value(), source, ConfigType.valueOf(one.type()));
+                    if (one.isOverridden() && one.defaultValue() != null) {
+                        config.synonyms().add(synonym(one.name(), one.defaultValue(), ConfigSource.DEFAULT_CONFIG));
                     }
-                    return config.setDocumentation(setting.documentation());
+                    return config.setDocumentation(one.documentation());
                 })
                 .toList();
     }
@@ -233,14 +214,13 @@ final class ConfigHandlers {
             Alteration alteration, boolean validateOnly, RequestContext context) {
         Function<String, Optional<String>> lists =
                 name -> apis.admin().describeTopicSettings(alteration.name(), context).stream()
-                        .filter(one -> one.setting().key().equals(name)
-                                && one.setting().type() == TopicSetting.Type.LIST)
-                        .map(TopicSettings.Description::value)
+                        .filter(one -> one.name().equals(name) && ConfigType.valueOf(one.type()) == ConfigType.LIST)
+                        .map(TopicSettingValue::value)
                         .findFirst();
         ConfigChange change = new ConfigChange();
         alteration.operations().forEach(one -> change.add(one.name(), one.type(), one.value(), lists));
         if (!alteration.incremental()) {
-            change.resetOthers(Arrays.stream(TopicSetting.values()).map(TopicSetting::key));
+            change.resetOthers(TopicSettingValue.NAMES.stream());
         }
         AlterTopicRequest request = AlterTopicRequest.newBuilder()
                 .setName(alteration.name())

@@ -1,15 +1,13 @@
 package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.admin.TopicSettingValue;
 import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.controller.metadata.TopicSetting;
-import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
@@ -128,14 +126,12 @@ final class TopicHandlers {
     }
 
     private CreatableTopicResult created(CreateTopicRequest creation, Topic topic, boolean validateOnly) {
-        BrokerSettings broker = live.get();
-        Map<TopicSetting, String> defaults = ConfigHandlers.topicDefaults(broker);
         List<CreatableTopicConfigs> configs = new ArrayList<>();
-        for (var one : TopicSettings.of(topic.getSettingsMap()).describe(broker.topicSettingDefaults())) {
-            boolean overridden = creation.containsSettings(one.setting().key())
-                    || !one.value().equals(defaults.get(one.setting()));
+        for (TopicSettingValue one : TopicSettingValue.allOf(topic.getSettingsMap(), live.get())) {
+            boolean overridden =
+                    creation.containsSettings(one.name()) || !one.value().equals(one.defaultValue());
             configs.add(new CreatableTopicConfigs()
-                    .setName(one.setting().key())
+                    .setName(one.name())
                     .setValue(one.value())
                     .setConfigSource((overridden ? ConfigSource.TOPIC_CONFIG : ConfigSource.DEFAULT_CONFIG).id()));
         }
