@@ -91,6 +91,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The administrative requests, sent by Kafka's own client to one secure broker. */
 @Tag("slow")
+@SuppressWarnings("NullAway") // Results are maps by request entry, and a missing one fails the test.
 class KafkaAdminTest {
     private static final ConfigResource BROKER = new ConfigResource(ConfigResource.Type.BROKER, "1");
     private static final ConfigResource ALL_BROKERS = new ConfigResource(ConfigResource.Type.BROKER, "");
