@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.log.CompactedLogStore;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
 import io.millrace.partition.raft.log.cache.OpenLogs;
@@ -15,6 +16,7 @@ import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.compaction.CleanedLog;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -99,6 +101,17 @@ class ScrubberTest {
         flip(storage, 1, 30_000);
         storage.tooManyOpenFiles(false);
         assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT)).contains("checksum");
+    }
+
+    @Test
+    void compactedLogIsReadToItsEnd() throws IOException {
+        CleanedLog partition = new CleanedLog();
+        partition.appendSegment("a=" + "x".repeat(300_000), "b=" + "x".repeat(1_000));
+        assertThat(partition.clean()).isTrue();
+        partition.storage.flipBit(CompactedLogStore.FILE, 300_500, 0);
+        logs.register(new ReplicaId("table", 1, 0, 1), partition.log, reports.getRef()::tell);
+        scrub(1L << 30, Duration.ofMillis(1));
+        assertThat(reports.receiveMessage(ReplicaGroup.TIMEOUT)).contains(CompactedLogStore.FILE, "checksum");
     }
 
     @Test

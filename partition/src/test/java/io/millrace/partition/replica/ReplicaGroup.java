@@ -29,6 +29,7 @@ import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.ReassignmentThrottle;
 import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -88,6 +89,7 @@ public final class ReplicaGroup implements AutoCloseable {
 
     private volatile int minInSync = 1;
     private volatile Optional<DedupBounds> dedup;
+    private volatile Optional<CompactionPolicy> compaction = Optional.empty();
     private volatile SegmentPolicy segments = SegmentPolicy.DEFAULT;
     /** The wall clock that leaders see. */
     final AtomicLong wallClockMillis = new AtomicLong(1_000_000);
@@ -193,6 +195,11 @@ public final class ReplicaGroup implements AutoCloseable {
         running.values().forEach(replica -> replica.tell(ReplicaMessage.Open.INSTANCE));
     }
 
+    void setCompaction(Optional<CompactionPolicy> policy) {
+        compaction = policy;
+        reconfigure(flush, retention, dedup);
+    }
+
     void reconfigureMinInSync(int replicas) {
         minInSync = replicas;
         reconfigure(flush, retention, dedup);
@@ -230,7 +237,7 @@ public final class ReplicaGroup implements AutoCloseable {
                                 retention,
                                 minInSync,
                                 dedup,
-                                Optional.empty(),
+                                compaction,
                                 segments),
                         () -> settings,
                         context,
@@ -362,7 +369,7 @@ public final class ReplicaGroup implements AutoCloseable {
     public static List<StoredRecord> records(LogSlice slice) {
         List<StoredRecord> records = new ArrayList<>();
         for (RecordBatch batch : slice.batches()) {
-            batch.validateRecords();
+            batch.validateStored();
             batch.records().forEach(records::add);
         }
         return records;

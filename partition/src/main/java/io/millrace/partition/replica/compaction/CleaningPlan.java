@@ -43,7 +43,9 @@ public record CleaningPlan(long logStartOffset, long lastIndex, long tombstonesU
         if (compacted.isPresent() && compacted.get().endOffset() > logStartOffset) {
             CompactedLogSummary file = compacted.get();
             cleanBytes = file.framesBytes() - bytesBefore(file, logStartOffset);
-            due = file.oldestTombstoneMillis() <= tombstonesUntilMillis || cleanBytes <= file.framesBytes() / 2;
+            due = file.cleanOffset() < file.endOffset()
+                    || file.oldestTombstoneMillis() <= tombstonesUntilMillis
+                    || cleanBytes <= file.framesBytes() / 2;
         }
         long lastIndex = 0;
         long dirtyBytes = 0;
