@@ -369,7 +369,11 @@ public final class ReplicaGroup implements AutoCloseable {
     public static List<StoredRecord> records(LogSlice slice) {
         List<StoredRecord> records = new ArrayList<>();
         for (RecordBatch batch : slice.batches()) {
-            batch.validateStored();
+            if (batch.recordCount() > batch.lastOffsetDelta()) {
+                batch.validateRecords();
+            } else {
+                batch.validateStored();
+            }
             batch.records().forEach(records::add);
         }
         return records;

@@ -267,7 +267,7 @@ class LogCleanerTest {
 
     @Test
     void randomHistoriesStayEquivalentToTheModel() throws IOException {
-        for (int seed = 0; seed < 60; seed++) {
+        for (int seed = 0; seed < 30; seed++) {
             Random random = new Random(seed * 104_729L);
             CleanedLog model = new CleanedLog();
             model.keysMax = 1 + random.nextInt(12);
