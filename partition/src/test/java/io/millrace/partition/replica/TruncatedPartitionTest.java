@@ -75,6 +75,9 @@ class TruncatedPartitionTest {
             group.stop(lost);
             SegmentedLog.delete(
                     FileStorage.in(directoryOf(lost).resolve(group.id(lost).group())));
+            TestProbe<PartitionReply> deleted = KIT.createTestProbe();
+            leader.tell(new PartitionCommand.DeleteRecords(0, BATCHES / 2, deleted.getRef()));
+            deleted.receiveMessage(ReplicaGroup.TIMEOUT);
             for (int broker : List.of(1, 2, 3)) {
                 if (broker != lost) {
                     awaitPrefixTruncated(group, broker);
@@ -122,7 +125,6 @@ class TruncatedPartitionTest {
 
     private static void awaitPrefixTruncated(ReplicaGroup group, int broker) {
         KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
-            group.raft(broker).tell(new RaftCommand.TruncatePrefix(BATCHES / 2));
             assertThat(group.raftStatus(broker).logStart().index()).isPositive();
             return null;
         });
