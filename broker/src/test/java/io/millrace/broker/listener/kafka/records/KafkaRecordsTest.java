@@ -231,9 +231,9 @@ class KafkaRecordsTest {
         try (var producer = new KafkaProducer<>(
                 KafkaTestClient.properties(broker.clientPort()), new StringSerializer(), new StringSerializer())) {
             producer.send(new ProducerRecord<>(topic, "before")).get();
-            var deleted = admin.deleteTopic(
+            var unusedDeleted = admin.deleteTopic(
                     DeleteTopicRequest.newBuilder().setName(topic).build());
-            var created = admin.createTopic(CreateTopicRequest.newBuilder()
+            var unusedCreated = admin.createTopic(CreateTopicRequest.newBuilder()
                     .setName(topic)
                     .setPartitions(1)
                     .setReplicationFactor(1)
