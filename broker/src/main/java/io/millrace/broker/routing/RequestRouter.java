@@ -8,8 +8,6 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.error.ApiError;
-import io.millrace.partition.producer.ProducerBatch;
-import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.raft.transport.ArterySendWindows;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -255,7 +253,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                     new ApiError.NotEnoughReplicas(
                             target.topic(), target.partition(), notEnough.inSync(), notEnough.required()));
         } else if (reply instanceof PartitionReply.SequenceRejected refused) {
-            fail(request, toApiError(refused, target));
+            fail(request, SequenceErrors.of(refused, target));
         } else if (reply instanceof PartitionReply.OffsetOutOfRange range
                 && request.call.request() instanceof PartitionRequest.Fetch fetch) {
             fail(
@@ -397,25 +395,6 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
     private static ApiError outcomeUnknown(PartitionTarget target, String problem) {
         return new ApiError.OutcomeUnknown(target.topic(), OptionalInt.of(target.partition()), problem);
-    }
-
-    private static ApiError toApiError(PartitionReply.SequenceRejected refused, PartitionTarget target) {
-        ProducerBatch batch = refused.batch();
-        long producerId = batch.producerId();
-        if (refused.verdict() instanceof SequenceVerdict.Fenced fenced) {
-            return new ApiError.ProducerFenced(
-                    target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
-        } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder outOfOrder) {
-            return new ApiError.OutOfOrderSequence(
-                    target.topic(),
-                    target.partition(),
-                    producerId,
-                    batch.baseSequence(),
-                    outOfOrder.expectedSequence());
-        } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
-            return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
-        }
-        return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
     }
 
     private void sendWaiting(PartitionKey key) {

@@ -131,7 +131,7 @@ public final class ProduceApi {
 
     /**
      * Writes encoded batches for a client that finds leaders itself. Calls with the same context must be sequential.
-     * Never throws: an error fails the stage. It differs from {@link #produce(ProduceRequest, WriteContext)} as follows:
+     * Never throws: an error fails the stage. Compared with {@link #produce(ProduceRequest, WriteContext)}:
      *
      * <ul>
      *   <li>It fails with NO_LEADER unless this broker leads the partition.

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * The idempotent batches of one connection that failed temporarily, and that their producer will send again.
  *
  * <p>The batches that are pipelined behind such a batch are out of sequence. A Kafka client takes a sequence error as a
- * sign of lost state: it starts a new epoch and renumbers its batches, so a batch with an unknown outcome can be written
+ * sign of lost state: it starts a new epoch and renumbers its batches, and may then write one of them
  * twice. These batches therefore get the error of their predecessor instead, and the client just sends them again.
  *
  * <p>A failure covers a limited number of later batches. If the producer has given up on the failed batch, it needs the

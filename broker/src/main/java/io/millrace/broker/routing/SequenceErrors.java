@@ -1,0 +1,30 @@
+package io.millrace.broker.routing;
+
+import io.millrace.broker.error.ApiError;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.replica.api.PartitionReply;
+
+/** The API errors for the batches that a leader has rejected because of their sequence. */
+final class SequenceErrors {
+    private SequenceErrors() {}
+
+    static ApiError of(PartitionReply.SequenceRejected refused, PartitionTarget target) {
+        ProducerBatch batch = refused.batch();
+        long producerId = batch.producerId();
+        if (refused.verdict() instanceof SequenceVerdict.Fenced fenced) {
+            return new ApiError.ProducerFenced(
+                    target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
+        } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder outOfOrder) {
+            return new ApiError.OutOfOrderSequence(
+                    target.topic(),
+                    target.partition(),
+                    producerId,
+                    batch.baseSequence(),
+                    outOfOrder.expectedSequence());
+        } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
+            return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
+        }
+        return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
+    }
+}
