@@ -39,6 +39,7 @@ class GroupCommandsTest {
             assertThat(groups).hasSize(1);
             assertThat(groups.get(0).path("group").asText()).isEqualTo("workers");
             assertThat(groups.get(0).path("members").asInt()).isEqualTo(1);
+            assertThat(groups.get(0).path("protocol").asText()).isEqualTo("native");
             ProcessCluster.Result rejected =
                     cluster.administer("group", "reset-offsets", "workers", "--to", "earliest");
             assertThat(rejected.exitCode()).isNotZero();

@@ -86,7 +86,11 @@ class GroupFailoverTest {
             TopicDescription internal = client.admin().describeTopic("__groups");
             assertThat(internal.replicationFactor()).isEqualTo(3);
             int coordinator = internal.partitions().get(partition).leader().orElseThrow();
-            cluster.kill(coordinator);
+            try (ClassicGroupProbe classic = new ClassicGroupProbe(addresses.get(coordinator == 1 ? 1 : 0), TOPIC)) {
+                classic.startGroupsOn(coordinator);
+                cluster.kill(coordinator);
+                classic.checkAfterFailover();
+            }
             channel.shutdownNow();
             ManagedChannel other = channel(addresses.get(coordinator == 1 ? 1 : 0));
             groups = GroupServiceGrpc.newBlockingStub(other).withDeadlineAfter(60, TimeUnit.SECONDS);
@@ -112,7 +116,10 @@ class GroupFailoverTest {
                     .containsExactly("a", "b");
             assertThat(described.partitions().get(3).metadata()).isEqualTo("kept");
             assertThat(described.partitions().get(3).committedOffset()).hasValue(0);
-            assertThat(client.admin().listGroups()).containsExactly(new GroupListing(GROUP, "STABLE", 2));
+            assertThat(client.admin().listGroups())
+                    .contains(new GroupListing(GROUP, "STABLE", 2, "native"))
+                    .extracting(GroupListing::protocol)
+                    .containsExactlyInAnyOrder("native", "classic/connect", "classic/connect");
             assertThat(client.admin().resetOffsets("other", List.of(TOPIC), OffsetReset.Target.End.LATEST, false))
                     .hasSize(6)
                     .contains(new OffsetReset(new TopicPartition(TOPIC, 0), OptionalLong.empty(), 0));

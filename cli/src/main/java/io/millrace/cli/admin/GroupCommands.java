@@ -74,8 +74,12 @@ public final class GroupCommands implements Runnable {
         }
 
         private static String table(List<GroupListing> groups) {
-            Table table = new Table("GROUP", "STATE", "MEMBERS");
-            groups.forEach(group -> table.row(group.groupId(), group.state(), group.members()));
+            Table table = new Table("GROUP", "STATE", "MEMBERS", "PROTOCOL");
+            groups.forEach(group -> table.row(
+                    group.groupId(),
+                    group.state(),
+                    group.members(),
+                    group.protocol().isEmpty() ? UNKNOWN : group.protocol()));
             return table.toString();
         }
 
@@ -87,6 +91,7 @@ public final class GroupCommands implements Runnable {
                 out.writeStringField("group", group.groupId());
                 out.writeStringField("state", group.state());
                 out.writeNumberField("members", group.members());
+                out.writeStringField("protocol", group.protocol());
                 out.writeEndObject();
             }
             out.writeEndArray();
@@ -124,7 +129,9 @@ public final class GroupCommands implements Runnable {
 
         private static String summary(GroupDescription group) {
             return group.groupId() + ": " + group.state() + ", "
-                    + Text.count(group.members().size(), "member", "members") + ", assignor " + group.assignor()
+                    + Text.count(group.members().size(), "member", "members")
+                    + (group.protocol().isEmpty() ? "" : ", protocol " + group.protocol())
+                    + (group.assignor().isEmpty() ? "" : ", assignor " + group.assignor())
                     + ", epoch " + group.epoch() + "\n";
         }
 
@@ -168,6 +175,7 @@ public final class GroupCommands implements Runnable {
             out.writeStartObject();
             out.writeStringField("group", group.groupId());
             out.writeStringField("state", group.state());
+            out.writeStringField("protocol", group.protocol());
             out.writeNumberField("epoch", group.epoch());
             out.writeStringField("assignor", group.assignor());
             out.writeArrayFieldStart("members");

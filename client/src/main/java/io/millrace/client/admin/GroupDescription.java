@@ -10,6 +10,7 @@ import java.util.OptionalLong;
  *
  * @param groupId the id of the group
  * @param state EMPTY, REBALANCING or STABLE
+ * @param protocol the protocol that the members use, as in {@link GroupListing}
  * @param epoch the group epoch, which increases with every change of membership or assignment
  * @param assignor the name of the assignor in use
  * @param members the current members
@@ -18,6 +19,7 @@ import java.util.OptionalLong;
 public record GroupDescription(
         String groupId,
         String state,
+        String protocol,
         long epoch,
         String assignor,
         List<MemberDescription> members,

@@ -90,6 +90,7 @@ final class GroupConversions {
                         .setGroup(group.group())
                         .setState(state(group.state()))
                         .setMembers(group.members())
+                        .setProtocol(group.protocol())
                         .setCoordinatorPartition(coordinator.partition())
                         .build());
             }
@@ -104,6 +105,7 @@ final class GroupConversions {
                 .setGroup(group.group())
                 .setState(state(group.state()))
                 .setEpoch(group.epoch())
+                .setProtocol(group.protocol())
                 .setAssignor(group.assignor())
                 .setCoordinatorPartition(coordinatorPartition);
         group.members().forEach((id, member) -> builder.addMembers(member(id, member, group.topicNames())));

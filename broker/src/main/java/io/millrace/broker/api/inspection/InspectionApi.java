@@ -182,7 +182,11 @@ public final class InspectionApi {
                 .thenApply(coordinators -> new GroupList(coordinators.stream()
                         .flatMap(coordinator -> coordinator.groups().stream()
                                 .map(group -> new GroupSummary(
-                                        group.group(), group.state(), group.members(), coordinator.partition())))
+                                        group.group(),
+                                        group.state(),
+                                        group.protocol(),
+                                        group.members(),
+                                        coordinator.partition())))
                         .sorted(Comparator.comparing(GroupSummary::group))
                         .toList()));
     }
@@ -218,6 +222,7 @@ public final class InspectionApi {
         return new GroupPage(
                 group.group(),
                 group.state(),
+                group.protocol(),
                 group.epoch(),
                 group.assignor(),
                 coordinatorPartition,

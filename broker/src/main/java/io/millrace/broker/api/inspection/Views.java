@@ -113,11 +113,13 @@ public final class Views {
      *
      * @param coordinatorPartition the group's partition of {@code __groups}
      */
-    public record GroupSummary(String group, GroupReply.State state, int members, int coordinatorPartition) {}
+    public record GroupSummary(
+            String group, GroupReply.State state, String protocol, int members, int coordinatorPartition) {}
 
     public record GroupPage(
             String group,
             GroupReply.State state,
+            String protocol,
             long epoch,
             String assignor,
             int coordinatorPartition,

@@ -1534,23 +1534,28 @@ components:
           type: array
           items:
             type: object
-            required: [group, state, members, coordinatorPartition]
+            required: [group, state, protocol, members, coordinatorPartition]
             additionalProperties: false
             properties:
               group: {type: string}
               state: {$ref: "#/components/schemas/GroupState"}
+              protocol: {$ref: "#/components/schemas/GroupProtocol"}
               members: {$ref: "#/components/schemas/Count"}
               coordinatorPartition:
                 $ref: "#/components/schemas/Count"
                 description: The partition of the topic __groups that stores the group
     GroupState: {enum: [EMPTY, REBALANCING, STABLE]}
+    GroupProtocol:
+      type: string
+      description: native, consumer (KIP-848), or classic/TYPE such as classic/connect; empty without members
     Group:
       type: object
-      required: [group, state, epoch, assignor, coordinatorPartition, members, partitions]
+      required: [group, state, protocol, epoch, assignor, coordinatorPartition, members, partitions]
       additionalProperties: false
       properties:
         group: {type: string}
         state: {$ref: "#/components/schemas/GroupState"}
+        protocol: {$ref: "#/components/schemas/GroupProtocol"}
         epoch: {$ref: "#/components/schemas/Count"}
         assignor: {type: string}
         coordinatorPartition: {$ref: "#/components/schemas/Count"}

@@ -11,6 +11,8 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.CaughtUpView;
+import io.millrace.broker.classic.ClassicCommand;
+import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
@@ -31,6 +33,7 @@ import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatches;
 import java.time.Duration;
 import java.util.Collections;
@@ -183,6 +186,29 @@ class GroupCoordinatorTest {
         assertThat(expectResponse(describeRequest, GroupReply.Described.class).members())
                 .containsKey("a");
         assertThat(ready).hasValue(1);
+    }
+
+    @Test
+    void heldClassicJoinFailsInsteadOfWaitingForTheNextCoordinator() {
+        startEmpty();
+        long first = send(classicJoin("a"), 60_000);
+        commit(expectWrite(), 0);
+        expectResponse(first, GroupReply.Classic.class);
+        long held = send(classicJoin("b"), 60_000);
+        commit(expectWrite(), 2);
+
+        KIT.stop(coordinator);
+
+        assertThat(client.expectMessageClass(PartitionReply.OutcomeUnknown.class)
+                        .requestId())
+                .isEqualTo(held);
+    }
+
+    private static GroupCommand classicJoin(String id) {
+        ClassicMember member = new ClassicMember(
+                id, "", "", "", 60_000, 60_000, List.of(new ClassicMember.Protocol("p", Bytes.utf8("m"))));
+        return new GroupCommand.Classic(
+                GROUP, new ClassicCommand.Join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
     }
 
     @Test

@@ -262,6 +262,7 @@ final class AdminResponses {
         return new GroupDescription(
                 response.getGroup(),
                 stateName(response.getState()),
+                response.getProtocol(),
                 response.getEpoch(),
                 response.getAssignor(),
                 response.getMembersList().stream()

@@ -350,7 +350,10 @@ public final class DefaultAdmin implements Admin {
                 .getGroupsList()
                 .stream()
                 .map(group -> new GroupListing(
-                        group.getGroup(), AdminResponses.stateName(group.getState()), group.getMembers()))
+                        group.getGroup(),
+                        AdminResponses.stateName(group.getState()),
+                        group.getMembers(),
+                        group.getProtocol()))
                 .toList();
     }
 

@@ -326,6 +326,8 @@ class ClassicGroupProtocolTest {
                         .containsExactlyInAnyOrder(first.assignment(), second.assignment());
                 var described = nativeGroups.describeGroup(
                         DescribeGroupRequest.newBuilder().setGroup(group).build());
+                assertThat(described.getProtocol()).isEqualTo("classic/consumer");
+                assertThat(broker.http("/api/v1/groups").body()).contains("classic/consumer");
                 assertThat(described.getPartitionsList()).hasSize(4).allMatch(partition -> partition.hasMemberId());
             }
             pollUntil(() -> first.assignment().size() == 4, List.of(first));
