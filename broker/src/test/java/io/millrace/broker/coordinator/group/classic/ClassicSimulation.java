@@ -301,7 +301,8 @@ final class ClassicSimulation implements ClassicOutput {
                     sync.sender().memberId(), sync.sender().instanceId());
             check(
                     proposal.generation() == sync.generation()
-                            && synced.assignment().equals(proposal.assignments().get(slot)),
+                            && Objects.equals(
+                                    synced.assignment(), proposal.assignments().get(slot)),
                     () -> sync.sender() + " received an assignment that was not meant for it");
             check(
                     number.equals(proposalByGeneration.computeIfAbsent(sync.generation(), generation -> number)),

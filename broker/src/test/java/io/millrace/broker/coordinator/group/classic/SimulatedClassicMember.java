@@ -13,6 +13,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -94,7 +95,7 @@ final class SimulatedClassicMember {
     }
 
     private void onJoined(ClassicSimulation.Response response) {
-        ClassicReply.Joined joined = (ClassicReply.Joined) response.reply();
+        ClassicReply.Joined joined = (ClassicReply.Joined) Objects.requireNonNull(response.reply());
         memberId = joined.memberId();
         generation = joined.generation();
         boolean assigns = joined.leader().equals(memberId) && !joined.skipAssignment();
@@ -128,7 +129,7 @@ final class SimulatedClassicMember {
     }
 
     private void onSynced(ClassicSimulation.Response response) {
-        List<Integer> numbers = numbers(((ClassicReply.Synced) response.reply()).assignment());
+        List<Integer> numbers = numbers(((ClassicReply.Synced) Objects.requireNonNull(response.reply())).assignment());
         List<Integer> assigned = numbers.subList(1, numbers.size());
         boolean revoked = owned.retainAll(assigned);
         owned.addAll(assigned);

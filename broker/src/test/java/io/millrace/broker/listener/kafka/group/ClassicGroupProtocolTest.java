@@ -207,9 +207,11 @@ class ClassicGroupProtocolTest {
     void offsetsAreCommittedAndFetchedInEveryVersion(int version) throws Exception {
         String group = "offsets-" + version;
         Uuid id = Uuid.fromString(admin.describeTopics(List.of(TOPIC))
-                .allTopicNames()
+                .topicNameValues()
+                .values()
+                .iterator()
+                .next()
                 .get()
-                .get(TOPIC)
                 .topicId()
                 .toString());
         var commit = new OffsetCommitRequestData()
@@ -320,7 +322,9 @@ class ClassicGroupProtocolTest {
                 assertThat(admin.describeConsumerGroups(List.of(group))
                                 .all()
                                 .get()
-                                .get(group)
+                                .values()
+                                .iterator()
+                                .next()
                                 .members())
                         .extracting(member -> member.assignment().topicPartitions())
                         .containsExactlyInAnyOrder(first.assignment(), second.assignment());
