@@ -30,12 +30,14 @@ import io.millrace.shaded.kafka.common.message.SaslHandshakeRequestData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeResponseData;
 import io.millrace.shaded.kafka.common.message.SyncGroupRequestData;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import io.millrace.shaded.kafka.common.protocol.ApiMessage;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.record.MemoryRecords;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HexFormat;
@@ -248,6 +250,28 @@ class KafkaConnectionTest {
                 .get(0);
         assertThat(Errors.forCode(partition.errorCode()).exception()).isInstanceOf(RetriableException.class);
         assertThat(partition.baseOffset()).isEqualTo(-1);
+    }
+
+    @Test
+    void errorResponseCanBeEncodedInEveryVersionOfEveryApi() {
+        List<String> unanswered = new ArrayList<>();
+        for (ApiKeys key : ApiKeys.clientApis()) {
+            for (short version : key.allVersions()) {
+                ApiMessage request = key == ApiKeys.PRODUCE ? produce(1, 1) : key.messageType.newRequest();
+                int earlierCalls = server.calls.size();
+                send(encode(request, version, 1));
+                if (server.calls.size() > earlierCalls) {
+                    fail(earlierCalls, new ApiError.RequestTimedOut());
+                    if (!client.received().isReadable()) {
+                        unanswered.add(key + " " + version);
+                    }
+                }
+                client.finishAndReleaseAll();
+                client = server.connect();
+            }
+        }
+        assertThat(server.calls).hasSizeGreaterThan(200);
+        assertThat(unanswered).isEmpty();
     }
 
     @Test

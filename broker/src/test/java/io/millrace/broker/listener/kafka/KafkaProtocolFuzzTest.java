@@ -42,7 +42,10 @@ class KafkaProtocolFuzzTest {
             }
         }
         int responses = 0;
-        for (; client.received().isReadable(); responses++) {
+        boolean isKafka = server.registry.closeCount(CloseCause.UNKNOWN_PROTOCOL)
+                        + server.registry.closeCount(CloseCause.TLS_MISMATCH)
+                == 0;
+        for (; isKafka && client.received().isReadable(); responses++) {
             client.receiveFrame();
         }
         if (client.isOpen()) {
