@@ -16,10 +16,12 @@ import io.millrace.broker.observability.metrics.KafkaApiMeters;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.RequestHeaderData;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.ApiMessage;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.record.MemoryRecords;
 import io.millrace.shaded.kafka.common.requests.AbstractRequest;
 import io.millrace.shaded.kafka.common.requests.AbstractResponse;
 import java.nio.ByteBuffer;
@@ -235,6 +237,12 @@ final class KafkaDispatcher {
 
     /** Closes the connection and returns null if the request cannot have a response, as with acks=0. */
     private @Nullable ApiMessage errorResponse(AbstractRequest body, Throwable error) {
+        if (body.data() instanceof ProduceRequestData produce) {
+            // Kafka's error response fails on null records, although the schema allows them.
+            produce.topicData().forEach(topic -> topic.partitionData().stream()
+                    .filter(partition -> partition.records() == null)
+                    .forEach(partition -> partition.setRecords(MemoryRecords.EMPTY)));
+        }
         AbstractResponse response = body.getErrorResponse(error);
         if (response == null) {
             fail(CloseCause.REQUEST_FAILED, "its request with acks=0 failed: " + error.getMessage());

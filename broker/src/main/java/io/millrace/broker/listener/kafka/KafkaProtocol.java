@@ -33,7 +33,7 @@ public final class KafkaProtocol implements ClientProtocol {
     /** Creates the protocol. The executor parses the requests and runs their handlers. */
     public KafkaProtocol(Apis apis, LiveSettings live, Executor executor, ClientPortMeters meters) {
         this(new KafkaService(
-                handlers(apis, live, executor),
+                handlers(apis, live),
                 apis.authenticator(),
                 apis.errors(),
                 new ConnectionResources.Factory(apis.produce()::open, apis.fetch()::open, apis.responseMemory()),
@@ -50,8 +50,7 @@ public final class KafkaProtocol implements ClientProtocol {
         this.service = service;
     }
 
-    @SuppressWarnings("UnusedVariable")
-    private static KafkaHandlers handlers(Apis apis, LiveSettings live, Executor executor) {
+    private static KafkaHandlers handlers(Apis apis, LiveSettings live) {
         KafkaHandlers handlers = new KafkaHandlers();
         RecordHandlers.register(handlers, apis);
         AdminHandlers.register(handlers, apis, live);
