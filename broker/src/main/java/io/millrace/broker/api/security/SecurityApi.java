@@ -163,7 +163,9 @@ public final class SecurityApi {
     /** Returns the number of iterations of each credential, by user name. */
     public Map<String, Map<ScramMechanism, Integer>> describeCredentials(RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        requireEnabled();
+        if (!settings.enabled()) {
+            return Map.of(); // Not an error, because kafka-configs sends this request when it lists quotas.
+        }
         Map<String, Map<ScramMechanism, Integer>> users = new TreeMap<>();
         metadata.get().users().forEach((name, user) -> user.credentials()
                 .forEach((mechanism, credential) ->
