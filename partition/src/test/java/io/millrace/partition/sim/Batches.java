@@ -50,8 +50,8 @@ final class Batches {
     }
 
     /**
-     * Returns a real batch of an idempotent producer. The values are in the timestamps, because every fourth record is a
-     * tombstone. Low keys are more frequent than high ones.
+     * Returns a real batch of an idempotent producer. The values are in the timestamps, because every fourth record is
+     * a tombstone. Low keys are more frequent than high ones.
      */
     static Payload keyed(long first, int records, SplittableRandom random) {
         RecordBatchBuilder builder =

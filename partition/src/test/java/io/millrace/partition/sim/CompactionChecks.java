@@ -143,7 +143,7 @@ final class CompactionChecks {
         }
     }
 
-    /** Checks that a snapshot recognizes the retry of each producer's last batch, which may have been compacted away. */
+    /** Checks that a snapshot recognizes the retry of each producer's last batch, even if it was removed. */
     void checkDuplicatesAreDetected(NodeId node, Snapshot snapshot) {
         ProducerState producers = PartitionState.producersIn(snapshot.state());
         Map<Long, RecordBatch> latest = new HashMap<>();

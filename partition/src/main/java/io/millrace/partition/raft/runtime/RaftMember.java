@@ -54,13 +54,6 @@ final class RaftMember {
 
     private record PeerDisconnected(String address) implements RaftCommand.Internal {}
 
-    /** Repeats a prefix truncation that was delayed for a follower. */
-    private enum RetryTruncation implements RaftCommand.Internal {
-        INSTANCE
-    }
-
-    private static final Duration TRUNCATION_RETRY_INTERVAL = Duration.ofMillis(500);
-
     private enum Deadline implements RaftCommand.Internal {
         REACHED
     }
@@ -94,9 +87,6 @@ final class RaftMember {
     private boolean truncatingPrefix;
     /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
     private long nextTruncationIndex;
-
-    /** The highest index of a prefix truncation that was delayed for a follower. */
-    private long delayedTruncationIndex;
 
     /** The last membership reported to the owner. */
     private Optional<Membership> reportedMembership = Optional.empty();
@@ -234,8 +224,6 @@ final class RaftMember {
             return stepIf(sender.on(event));
         } else if (command instanceof RaftCommand.TruncatePrefix truncation) {
             return step(new Input.TruncatePrefix(truncation.index()));
-        } else if (command instanceof RetryTruncation) {
-            return step(new Input.TruncatePrefix(delayedTruncationIndex));
         } else if (command instanceof SnapshotBuilt built) {
             return onSnapshotBuilt(built);
         } else if (command instanceof RaftCommand.ReportCorruption found) {
@@ -422,13 +410,10 @@ final class RaftMember {
             // lets the next truncation delete this segment even if nothing more is appended
             writer.tell(LogWriter.Roll.INSTANCE);
         }
+        // The owner repeats its request periodically, so a truncation that is delayed for a follower happens later.
         long allowed = context.disk().space().leadersAcceptRecords()
                 ? snapshots.truncationLimit(index, core.replicatedIndex(nowMillis()))
                 : index;
-        if (allowed < index) {
-            delayedTruncationIndex = Math.max(delayedTruncationIndex, index);
-            timers.startSingleTimer(RetryTruncation.INSTANCE, TRUNCATION_RETRY_INTERVAL);
-        }
         LogPosition position = log.prefixTruncationPoint(allowed);
         if (position.index() <= log.start().index()) {
             return;
