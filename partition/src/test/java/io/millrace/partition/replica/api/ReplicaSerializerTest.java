@@ -119,6 +119,7 @@ class ReplicaSerializerTest {
                 new PartitionCommand.GetOffsets(3, replies.getRef()),
                 new PartitionCommand.GetOffsets(3, OptionalLong.of(7), new ReadMode(false, true), replies.getRef()),
                 new PartitionCommand.GetStatus(4, replies.getRef()),
+                new PartitionCommand.DeleteRecords(7, 1L << 40, replies.getRef()),
                 new PartitionCommand.TransferLeadership(4, OptionalInt.empty(), replies.getRef()),
                 new PartitionCommand.TransferLeadership(4, OptionalInt.of(2), replies.getRef()),
                 new PartitionReply.LeadershipTransferred(4, 2),
