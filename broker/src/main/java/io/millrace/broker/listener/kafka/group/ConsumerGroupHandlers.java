@@ -8,10 +8,7 @@ import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.Uuid;
-import io.millrace.shaded.kafka.common.acl.AclOperation;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeRequestData;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeResponseData;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeResponseData.DescribedGroup;
@@ -23,13 +20,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** The handlers of ConsumerGroupHeartbeat and ConsumerGroupDescribe (KIP-848). Thread-safe. */
 public final class ConsumerGroupHandlers {
@@ -59,13 +51,13 @@ public final class ConsumerGroupHandlers {
     private CompletionStage<ConsumerGroupHeartbeatResponseData> heartbeat(
             ConsumerGroupHeartbeatRequestData data, KafkaRequest request) {
         boolean leaves = data.memberEpoch() == LEAVE_EPOCH || data.memberEpoch() == STATIC_LEAVE_EPOCH;
-        return attempt(() -> leaves ? leave(data, request) : renew(data, request))
-                .exceptionally(thrown -> {
-                    ApiError error = request.error(thrown);
-                    return new ConsumerGroupHeartbeatResponseData()
-                            .setErrorCode(heartbeatError(error, data).code())
-                            .setErrorMessage(KafkaErrors.message(error));
-                });
+        return GroupCalls.call(
+                request,
+                () -> leaves ? leave(data, request) : renew(data, request),
+                response -> response,
+                error -> new ConsumerGroupHeartbeatResponseData()
+                        .setErrorCode(heartbeatError(error, data))
+                        .setErrorMessage(KafkaErrors.message(error)));
     }
 
     private CompletionStage<ConsumerGroupHeartbeatResponseData> leave(
@@ -89,7 +81,7 @@ public final class ConsumerGroupHandlers {
                 memberId,
                 data.memberEpoch(),
                 request.clientId(),
-                Objects.requireNonNullElse(data.instanceId(), ""),
+                GroupCalls.orEmpty(data.instanceId()),
                 Optional.ofNullable(data.rackId()),
                 Optional.of((long) data.rebalanceTimeoutMs()).filter(millis -> millis != UNCHANGED_TIMEOUT),
                 Optional.ofNullable(data.subscribedTopicNames()),
@@ -123,28 +115,22 @@ public final class ConsumerGroupHandlers {
                         .toList());
     }
 
-    private static Errors heartbeatError(ApiError error, ConsumerGroupHeartbeatRequestData data) {
+    private static short heartbeatError(ApiError error, ConsumerGroupHeartbeatRequestData data) {
         if (error instanceof ApiError.InstanceIdInUse && data.memberEpoch() != 0) {
-            return Errors.FENCED_INSTANCE_ID;
+            return Errors.FENCED_INSTANCE_ID.code();
+        } else if (error instanceof ApiError.FencedMemberEpoch) {
+            return Errors.FENCED_MEMBER_EPOCH.code();
         } else if (error instanceof ApiError.InvalidRequest invalid) {
-            return switch (invalid.field()) {
-                case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
-                case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
-                case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.INCONSISTENT_GROUP_PROTOCOL;
-                default -> Errors.INVALID_REQUEST;
-            };
+            Errors code =
+                    switch (invalid.field()) {
+                        case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
+                        case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
+                        case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.INCONSISTENT_GROUP_PROTOCOL;
+                        default -> Errors.INVALID_REQUEST;
+                    };
+            return code.code();
         }
-        return coordinatorError(error);
-    }
-
-    /** A consumer treats most codes as fatal, so every temporary failure must be a coordinator error. */
-    private static Errors coordinatorError(ApiError error) {
-        Errors code = KafkaErrors.of(error);
-        return switch (code) {
-            case REQUEST_TIMED_OUT, NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, NOT_ENOUGH_REPLICAS ->
-                Errors.COORDINATOR_NOT_AVAILABLE;
-            default -> code;
-        };
+        return GroupCalls.code(error);
     }
 
     private CompletionStage<ConsumerGroupDescribeResponseData> describe(
@@ -154,49 +140,43 @@ public final class ConsumerGroupHandlers {
             throw new ApiError.InvalidRequest("group_ids", "must have at most " + DESCRIBED_GROUPS_MAX + " entries")
                     .asException();
         }
-        List<CompletableFuture<DescribedGroup>> described = names.stream()
-                .map(name -> describe(name, data.includeAuthorizedOperations(), request)
-                        .toCompletableFuture())
-                .toList();
-        return CompletableFuture.allOf(described.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> new ConsumerGroupDescribeResponseData()
-                        .setGroups(
-                                described.stream().map(CompletableFuture::join).toList()));
+        return GroupCalls.each(
+                        names.stream(),
+                        name -> GroupCalls.call(
+                                request,
+                                () -> groups.describe(name, request.context()),
+                                found -> found.map(state -> described(name, state, data, request))
+                                        .orElseGet(() -> notFound(name)),
+                                error -> new DescribedGroup()
+                                        .setGroupId(name)
+                                        .setErrorCode(GroupCalls.code(error))
+                                        .setErrorMessage(KafkaErrors.message(error))))
+                .thenApply(new ConsumerGroupDescribeResponseData()::setGroups);
     }
 
-    private CompletionStage<DescribedGroup> describe(String name, boolean withOperations, KafkaRequest request) {
-        DescribedGroup group = new DescribedGroup().setGroupId(name);
-        return attempt(() -> groups.describe(name, request.context()))
-                .thenApply(found -> {
-                    if (found.isEmpty()) { // The admin client then sends DescribeGroups.
-                        return group.setErrorCode(Errors.GROUP_ID_NOT_FOUND.code())
-                                .setErrorMessage("The group has no members with server-side assignment.");
-                    } else if (withOperations) {
-                        group.setAuthorizedOperations(authorizedOperations(name, request));
-                    }
-                    ConsumerGroupApi.ConsumerGroupState state = found.get();
-                    return group.setGroupState(state.stable() ? "Stable" : "Reconciling")
-                            .setGroupEpoch(state.epoch())
-                            .setAssignmentEpoch(state.epoch())
-                            .setAssignorName(state.assignor())
-                            .setMembers(
-                                    state.members().stream().map(this::member).toList());
-                })
-                .exceptionally(thrown -> {
-                    ApiError error = request.error(thrown);
-                    Errors code = error instanceof ApiError.InvalidRequest
-                            ? Errors.INVALID_GROUP_ID
-                            : coordinatorError(error);
-                    return group.setErrorCode(code.code()).setErrorMessage(KafkaErrors.message(error));
-                });
+    /** The admin client reacts to this error by sending DescribeGroups. */
+    private static DescribedGroup notFound(String name) {
+        return new DescribedGroup()
+                .setGroupId(name)
+                .setErrorCode(Errors.GROUP_ID_NOT_FOUND.code())
+                .setErrorMessage("The group has no members with server-side assignment.");
     }
 
-    private int authorizedOperations(String group, KafkaRequest request) {
-        return Stream.of(Operation.READ, Operation.DESCRIBE, Operation.DELETE)
-                .filter(operation -> access.allows(request.context(), operation, Resource.group(group)))
-                .mapToInt(
-                        operation -> 1 << AclOperation.valueOf(operation.name()).code())
-                .sum();
+    private DescribedGroup described(
+            String name,
+            ConsumerGroupApi.ConsumerGroupState state,
+            ConsumerGroupDescribeRequestData data,
+            KafkaRequest request) {
+        DescribedGroup group = new DescribedGroup()
+                .setGroupId(name)
+                .setGroupState(state.stable() ? "Stable" : "Reconciling")
+                .setGroupEpoch(state.epoch())
+                .setAssignmentEpoch(state.epoch())
+                .setAssignorName(state.assignor())
+                .setMembers(state.members().stream().map(this::member).toList());
+        return data.includeAuthorizedOperations()
+                ? group.setAuthorizedOperations(GroupCalls.authorizedOperations(access, name, request))
+                : group;
     }
 
     private ConsumerGroupDescribeResponseData.Member member(ConsumerGroupApi.MemberState member) {
@@ -204,12 +184,12 @@ public final class ConsumerGroupHandlers {
                 .setMemberId(member.memberId())
                 .setMemberEpoch(member.temporarilyLeft() ? STATIC_LEAVE_EPOCH : member.epoch())
                 .setMemberType(CONSUMER_MEMBER_TYPE)
-                .setInstanceId(nullIfEmpty(member.instanceId()))
-                .setRackId(nullIfEmpty(member.rack()))
+                .setInstanceId(GroupCalls.orNull(member.instanceId()))
+                .setRackId(GroupCalls.orNull(member.rack()))
                 .setClientId(member.clientId())
                 .setClientHost(member.clientHost().isEmpty() ? "" : "/" + member.clientHost())
                 .setSubscribedTopicNames(member.topics())
-                .setSubscribedTopicRegex(nullIfEmpty(member.pattern()))
+                .setSubscribedTopicRegex(GroupCalls.orNull(member.pattern()))
                 .setAssignment(described(member.assignment()))
                 .setTargetAssignment(described(member.target()));
     }
@@ -223,14 +203,5 @@ public final class ConsumerGroupHandlers {
                                 .setTopicName(topic.topic())
                                 .setPartitions(topic.partitions()))
                         .toList());
-    }
-
-    private static @Nullable String nullIfEmpty(String text) {
-        return text.isEmpty() ? null : text;
-    }
-
-    /** Turns an exception that the operation throws into a failed stage. */
-    private static <T> CompletionStage<T> attempt(Supplier<CompletionStage<T>> operation) {
-        return CompletableFuture.completedFuture(operation).thenCompose(Supplier::get);
     }
 }

@@ -13,10 +13,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.DeleteGroupRequest;
-import io.millrace.shaded.kafka.common.acl.AclOperation;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData.DeletableGroupResult;
@@ -38,7 +35,6 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /** The handlers of FindCoordinator, DescribeGroups, ListGroups and DeleteGroups. */
 final class GroupAdminHandlers {
@@ -92,7 +88,8 @@ final class GroupAdminHandlers {
                                 () -> apis.classicGroups().describe(group, request.context()),
                                 found -> data.includeAuthorizedOperations()
                                         ? described(group, found)
-                                                .setAuthorizedOperations(authorizedOperations(group, request))
+                                                .setAuthorizedOperations(
+                                                        GroupCalls.authorizedOperations(apis.access(), group, request))
                                         : described(group, found),
                                 error -> notDescribed(group, error, request)))
                 .thenApply(new DescribeGroupsResponseData()::setGroups);
@@ -130,14 +127,6 @@ final class GroupAdminHandlers {
             return result.setErrorCode(code(error)).setErrorMessage(KafkaErrors.message(error));
         }
         return error instanceof ApiError.UnknownGroup ? result : result.setErrorCode(code(error));
-    }
-
-    private int authorizedOperations(String group, KafkaRequest request) {
-        return Stream.of(Operation.READ, Operation.DELETE, Operation.DESCRIBE)
-                .filter(operation -> apis.access().allows(request.context(), operation, Resource.group(group)))
-                .mapToInt(
-                        operation -> 1 << AclOperation.valueOf(operation.name()).code())
-                .sum();
     }
 
     CompletionStage<ListGroupsResponseData> list(ListGroupsRequestData data, KafkaRequest request) {

@@ -1,10 +1,14 @@
 package io.millrace.broker.listener.kafka.group;
 
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicError;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.shaded.kafka.common.acl.AclOperation;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.List;
@@ -51,6 +55,15 @@ final class GroupCalls {
         }
         Errors mapped = KafkaErrors.of(error);
         return (mapped.exception() instanceof RetriableException ? Errors.NOT_COORDINATOR : mapped).code();
+    }
+
+    /** Returns a bit for each operation that the caller may perform on the group (KIP-430). */
+    static int authorizedOperations(AccessControl access, String group, KafkaRequest request) {
+        return Stream.of(Operation.READ, Operation.DELETE, Operation.DESCRIBE)
+                .filter(operation -> access.allows(request.context(), operation, Resource.group(group)))
+                .mapToInt(
+                        operation -> 1 << AclOperation.valueOf(operation.name()).code())
+                .sum();
     }
 
     static short code(ClassicError error) {

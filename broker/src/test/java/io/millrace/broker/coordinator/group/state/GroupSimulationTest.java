@@ -25,7 +25,7 @@ class GroupSimulationTest {
         for (long seed = 1; seed <= SEEDS; seed++) {
             GroupSimulation simulation = new GroupSimulation(seed, InjectedBug.NONE, protocol);
             try {
-                // Kafka consumers send more messages, so they need more steps for as many faults.
+                // Kafka consumers send more messages, so they need more steps for as many rebalances.
                 simulation.run(protocol == Protocol.NATIVE ? STEPS : STEPS * 3 / 2);
             } catch (AssertionError | RuntimeException e) {
                 throw new AssertionError("seed " + seed, e);
