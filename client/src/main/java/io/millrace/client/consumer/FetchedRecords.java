@@ -6,8 +6,8 @@ import java.util.List;
 /**
  * The result of one fetch. Immutable.
  *
- * @param records the records from the requested offset on, in order and without gaps; empty if none arrived within the
- *     wait time
+ * @param records the records from the requested offset on, in order; empty if none arrived within the wait time, or if
+ *     compaction has removed the records before {@code nextOffset}
  * @param nextOffset the offset to fetch next
  * @param available the partition's readable offset range when the broker responded
  */
@@ -15,7 +15,7 @@ public record FetchedRecords(List<StoredRecord> records, long nextOffset, Offset
     /**
      * Creates a result with an unmodifiable copy of the records.
      *
-     * @param records the records from the requested offset on, in order and without gaps
+     * @param records the records from the requested offset on, in order; a compacted topic has gaps
      * @param nextOffset the offset to fetch next
      * @param available the partition's readable offset range when the broker responded
      */

@@ -7,7 +7,7 @@ import io.millrace.protocol.FlushPolicy;
  *
  * @param topic the name of the topic
  * @param partition the partition number
- * @param offset the offset of the record in its partition; offsets start at 0 and have no gaps
+ * @param offset the offset of the record in its partition; offsets start at 0 and are assigned consecutively
  * @param timestampMillis the record's timestamp in milliseconds since the Unix epoch; the time of the send if the
  *     record had none
  * @param flushPolicy the topic's flush policy, which determines how durable the record was when it was acknowledged
