@@ -5,6 +5,7 @@ import static io.millrace.broker.SingleBrokerTestBase.records;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.grpc.Context;
 import io.grpc.stub.StreamObserver;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.protocol.v1.AdminServiceGrpc;
@@ -113,6 +114,12 @@ class CompactedTopicTest {
 
     @Test
     void subscriptionReachesTheEnd() {
+        try (Context.CancellableContext call = Context.current().withCancellation()) {
+            call.run(CompactedTopicTest::subscribeToTheEnd);
+        }
+    }
+
+    private static void subscribeToTheEnd() {
         var responses = messages.subscribe(SubscribeRequest.newBuilder()
                 .addPartitions(SubscribePartition.newBuilder().setTopic(TOPIC))
                 .setMaxBytes(1)

@@ -221,7 +221,13 @@ final class OwnedPartition {
         List<Record> records = response.getRecordsList().subList(bufferIndex, end);
         bufferIndex = end;
         position = records.get(records.size() - 1).getOffset() + 1;
-        uncommitted.add(position, records.size());
+        for (int from = 0, to = 1; to <= records.size(); to++) {
+            long next = records.get(to - 1).getOffset() + 1;
+            if (to == records.size() || records.get(to).getOffset() != next) {
+                uncommitted.add(next, to - from);
+                from = to;
+            }
+        }
         if (end == response.getRecordsCount()) {
             dropBuffer();
         }

@@ -4,10 +4,11 @@ import java.util.ArrayDeque;
 
 /**
  * A count of the records of one partition that were delivered and are not committed yet. It cannot be computed from two
- * offsets, because a compacted partition has gaps. After a commit inside a range with gaps, the count may be too high.
+ * offsets, because a compacted partition has gaps. With very many gaps, ranges are merged, and a commit inside such a
+ * range can leave the count too high.
  */
 final class UncommittedRecords {
-    private static final int RANGES_MAX = 256;
+    private static final int RANGES_MAX = 1_024;
 
     /** A range of offsets that ends with a record and has at most {@code count} records. */
     private record Range(long nextOffset, long count) {}
@@ -15,7 +16,7 @@ final class UncommittedRecords {
     private final ArrayDeque<Range> ranges = new ArrayDeque<>();
     private long count;
 
-    /** Adds delivered records, of which the last is just before {@code nextOffset}. */
+    /** Adds delivered records with consecutive offsets, of which the last is just before {@code nextOffset}. */
     void add(long nextOffset, int records) {
         long merged = ranges.size() == RANGES_MAX ? ranges.removeLast().count() : 0;
         ranges.addLast(new Range(nextOffset, merged + records));

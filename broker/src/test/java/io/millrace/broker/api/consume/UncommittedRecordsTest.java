@@ -20,12 +20,12 @@ class UncommittedRecordsTest {
 
     @Test
     void countWithoutGapsIsExactEvenAfterRangesAreMerged() {
-        for (int next = 2; next <= 2_000; next += 2) {
+        for (int next = 2; next <= 4_000; next += 2) {
             records.add(next, 2);
         }
-        for (int committed = 0; committed <= 2_000; committed++) {
+        for (int committed = 0; committed <= 4_000; committed++) {
             records.removeBefore(committed);
-            assertThat(records.count()).isEqualTo(2_000 - committed);
+            assertThat(records.count()).isEqualTo(4_000 - committed);
         }
     }
 }
