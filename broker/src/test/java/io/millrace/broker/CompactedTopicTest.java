@@ -73,7 +73,7 @@ class CompactedTopicTest {
         write("x");
         while (!offsets(messages.fetch(fetch(TOPIC, 0, 0).build()).getRecordsList())
                 .equals(SURVIVORS)) {
-            var waited =
+            var unusedPause =
                     messages.fetch(fetch(TOPIC, 0, END).setMaxWaitMillis(50).build());
         }
     }
