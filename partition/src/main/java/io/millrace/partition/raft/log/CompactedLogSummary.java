@@ -43,8 +43,8 @@ public record CompactedLogSummary(
 
     /**
      * Returns what retention must see instead of the segments: the readable spans, as segments with negative indexes,
-     * and then the segments that this file has not replaced. A partly replaced segment counts as empty, because counting
-     * its records twice would make size-based retention delete too much.
+     * and then the segments that this file has not replaced. A partly replaced segment counts as empty, because
+     * counting its records twice would make size-based retention delete too much.
      */
     public List<SegmentSummary> withSegments(List<SegmentSummary> segments, long logStartOffset) {
         List<SegmentSummary> all = new ArrayList<>();

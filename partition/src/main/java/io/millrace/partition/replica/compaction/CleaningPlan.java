@@ -14,7 +14,7 @@ import java.util.OptionalLong;
  *
  * @param logStartOffset the committed log start offset; earlier records are dropped
  * @param lastIndex the last entry that the round may read
- * @param tombstonesUntilMillis tombstones whose {@link CompactedLog.Frame#tombstoneMillis()} is at most this are removed
+ * @param tombstonesUntilMillis tombstones whose {@link CompactedLog.Frame#tombstoneMillis()} is at most this expire
  * @param inputBytes the size of the data to clean, which is also about the largest size of the result
  */
 public record CleaningPlan(long logStartOffset, long lastIndex, long tombstonesUntilMillis, long inputBytes) {
@@ -74,7 +74,7 @@ public record CleaningPlan(long logStartOffset, long lastIndex, long tombstonesU
                 : Optional.empty();
     }
 
-    /** A record waits in the active segment and then in a sealed one. Each gets half of {@code max.compaction.lag.ms}. */
+    /** A record waits in the active and then in a sealed segment, each for half of the maximum lag. */
     public static long halfOfMaxLag(CompactionPolicy policy) {
         return policy.maxLagMillis() / 2;
     }

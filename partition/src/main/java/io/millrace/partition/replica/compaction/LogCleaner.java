@@ -71,7 +71,7 @@ public final class LogCleaner {
      * Runs a round and durably installs its result. The caller may then truncate the Raft log up to
      * {@link CleaningPlan#lastReplacedIndex}. A failed round leaves the old or the new compacted log.
      *
-     * @param keysMax the capacity of the key table, at least 1. If it fills up, the next round continues at that record.
+     * @param keysMax the capacity of the key table, at least 1. If it fills up, the next round continues there.
      * @return the new compacted log, or empty if there were no records or the log was replaced during the round
      * @throws io.millrace.partition.raft.log.EntriesUnavailableException if the log was truncated, reset or closed
      */

@@ -69,7 +69,7 @@ public final class CleanedLog implements LogCleaner.Control {
         return nowMillis;
     }
 
-    /** Encodes records of the form {@code key=value}. A tombstone has only a key, and a keyless record is {@code =value}. */
+    /** Encodes records of the forms {@code key=value}, {@code key} (a tombstone) and {@code =value} (no key). */
     public static byte[] batch(String records, long timestampMillis, Compression compression) {
         RecordBatchBuilder builder = new RecordBatchBuilder(1 << 20, 256);
         for (String record : records.split(" ", -1)) {
