@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * term.
  *
  * <pre>
- *  loading ── end of log reached ──▶ serving ── write or state machine failed ──▶ writes in flight end ──▶ loading
+ *  loading ── end of log reached ──▶ serving ── failure ──▶ writes in flight end ──▶ loading
  *
  *  command ─▶ state machine ─▶ records ─▶ WritePipeline ─▶ commit ─▶ responses
  * </pre>

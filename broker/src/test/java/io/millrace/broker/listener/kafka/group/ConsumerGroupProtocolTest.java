@@ -114,9 +114,11 @@ class ConsumerGroupProtocolTest {
                 pollUntil(List.of(a, b), () -> received.size() >= 2 * PARTITIONS);
 
                 ConsumerGroupDescription group = admin.describeConsumerGroups(List.of("shared"))
-                        .describedGroups()
-                        .get("shared")
-                        .get();
+                        .all()
+                        .get()
+                        .values()
+                        .iterator()
+                        .next();
                 assertThat(group.type()).isEqualTo(GroupType.CONSUMER);
                 assertThat(group.groupState()).isEqualTo(GroupState.STABLE);
                 assertThat(group.partitionAssignor()).isEqualTo("uniform");
