@@ -313,6 +313,9 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** Notifies all local replicas. Each leader decides what to delete, and each replica what to compact. */
     private Behavior<Command> onApplyRetention() {
+        if (!shared.metadata().caughtUp()) {
+            return this; // Replicas may already run, with a cleanup policy or a retention limit that has since changed.
+        }
         int brokerCount = shared.metadata().current().brokers().size();
         long nowMillis = shared.clocks().retentionMillis(brokerCount);
         getContext()

@@ -220,8 +220,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
-                .onMessage(PartitionControl.ApplyRetention.class, handle(retention::applyRetention))
-                .onMessage(CompactionCheck.class, handle(compaction::onCheck))
+                .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
+                .onMessage(CompactionCheck.class, withLatestSpec(compaction::onCheck))
                 .onMessage(ReplicaCompaction.Finished.class, handle(compaction::onFinished))
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
@@ -243,6 +243,15 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         return message -> {
             handler.accept(message);
             return this;
+        };
+    }
+
+    /** Adapts a handler that may remove records. It must not use old settings while a notification is in flight. */
+    private <M> Function<M, Behavior<ReplicaMessage>> withLatestSpec(Consumer<M> handler) {
+        return message -> {
+            Behavior<ReplicaMessage> next = onReconfigure();
+            handler.accept(message);
+            return next;
         };
     }
 

@@ -115,6 +115,7 @@ final class RaftEventHandler {
         state.setOffsets(new PartitionOffsets(
                 started.lastIndex(), started.nextOffset(), started.log().startOffset()));
         started.start().ifPresent(start -> state.advanceLogStartOffset(PartitionStateMachine.logStartOffset(start)));
+        state.skipRecordsThatAreNotStored();
         producerState.onStarted(started);
         ReplicaSpec spec = state.spec();
         boolean isNew = started.lastIndex() == 0;
@@ -129,6 +130,7 @@ final class RaftEventHandler {
     private void onAppended(List<Entry> entries) {
         PartitionOffsets offsets = state.offsets();
         for (Entry entry : entries) {
+            state.quorumFlush().onAppended(entry, offsets.commitIndex());
             long before = offsets.logEndOffset();
             offsets.onAppended(
                     entry.index(),
@@ -144,6 +146,7 @@ final class RaftEventHandler {
 
     private void onTruncated(long fromIndex) {
         producerState.onTruncated(fromIndex);
+        state.quorumFlush().onTruncated(fromIndex);
         if (!state.offsets().onTruncated(fromIndex)) {
             lookUpOffsetAfter(fromIndex - 1);
         }
@@ -155,6 +158,8 @@ final class RaftEventHandler {
         state.offsets().onCommitted(index);
         producerState.onSnapshotInstalled(snapshot);
         state.advanceLogStartOffset(PartitionStateMachine.logStartOffset(snapshot));
+        state.skipRecordsThatAreNotStored();
+        state.quorumFlush().onTruncated(0);
         retention.onCommitted();
         reads.onCommitted();
     }

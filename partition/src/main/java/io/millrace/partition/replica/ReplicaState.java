@@ -1,16 +1,21 @@
 package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.compaction.QuorumFlushTracker;
 import io.millrace.partition.replica.compaction.ReplicaCompaction;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.PrefixTruncation;
+import io.millrace.protocol.FlushPolicy;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicLong;
@@ -26,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, ReplicaCompaction.Replica {
     private final ActorRef<RaftCommand> raft;
     private final BooleanSupplier isLookingUpOffset;
+    private final QuorumFlushTracker quorumFlush = new QuorumFlushTracker();
 
     /** The Raft member reads this when it builds a snapshot. */
     private final AtomicLong logStartOffset;
@@ -118,6 +124,18 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         logStartOffset.accumulateAndGet(offset, Math::max);
     }
 
+    /**
+     * Advances the log start offset to the first stored record. The snapshot can hold an older offset, because a
+     * compacted log is deleted or shortened without a new snapshot.
+     */
+    void skipRecordsThatAreNotStored() {
+        long entriesStart = log().startOffset(); // read first: a compacted log is installed before a truncation
+        advanceLogStartOffset(log().compacted()
+                .filter(file -> file.endOffset() >= entriesStart)
+                .map(CompactedLogSummary::startOffset)
+                .orElse(entriesStart));
+    }
+
     @Override
     public boolean isLogStartOffsetKnown() {
         return isLogStartOffsetKnown && logStartOffset() <= offsets().highWatermark();
@@ -133,6 +151,25 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         return !isStopped() && isOpen() && isLogStartOffsetKnown()
                 ? log().stableFiles(offsets().commitIndex())
                 : Optional.empty();
+    }
+
+    QuorumFlushTracker quorumFlush() {
+        return quorumFlush;
+    }
+
+    @Override
+    public long quorumFlushedIndex() {
+        long commitIndex = offsets().commitIndex();
+        return spec.flush().when() == FlushPolicy.When.COMMIT ? commitIndex : quorumFlush.index(commitIndex);
+    }
+
+    @Override
+    public void requestQuorumFlush() {
+        if (serving && quorumFlushedIndex() < offsets().commitIndex()) {
+            // Every replica fsyncs this entry, and its offset changes nothing.
+            raft.tell(new RaftCommand.Propose(
+                    term, WriteHandler.NO_PROPOSAL, EntryType.TRUNCATE_PREFIX, new PrefixTruncation(0).encode()));
+        }
     }
 
     void setLogStartOffsetKnown(boolean isKnown) {

@@ -25,6 +25,7 @@ import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.partition.replica.compaction.CleanedLog;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.Compression;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -234,6 +235,77 @@ class PartitionCompactionTest {
             now.addAndGet(5_000);
             checkUntil(group, 1, () -> assertThat(files(group, 1)).noneMatch(name -> name.contains("compacted")));
             assertThat(group.status(1).logStartOffset()).isEqualTo(5);
+        }
+    }
+
+    @Test
+    void logStartOffsetIsNotBelowTheStoredRecordsAfterARestart() throws IOException {
+        try (ReplicaGroup group = group(1)) {
+            LeaderObserved leader = group.awaitLeader(0);
+            write(group, leader, "a=1 a=2");
+            compact(group, 1, "1:a=2");
+            group.stop(1);
+            // A follower with a full disk deletes an expired compacted log without an entry or a new snapshot.
+            for (String name : files(group, 1)) {
+                if (name.startsWith("compacted")) {
+                    Files.delete(directoryOf(group, 1).resolve(name));
+                }
+            }
+            group.start(1);
+            group.awaitLeader(leader.term());
+            assertThat(group.fetch(group.replica(1), 0, 100, 0)).isInstanceOf(PartitionReply.OffsetOutOfRange.class);
+            assertThat(group.status(1).logStartOffset()).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void checkUsesAPolicyChangeThatWasNotAnnouncedYet() {
+        try (ReplicaGroup group = group(1)) {
+            LeaderObserved leader = group.awaitLeader(0);
+            write(group, leader, "a=1 a=2");
+            group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
+            write(group, leader, "b=1");
+            group.compaction = Optional.empty();
+            group.replica(1).tell(new CompactionCheck(scheduler, now.get()));
+            awaitQueuedRounds(group, 1);
+            assertThat(read(group, 1, 0)).containsExactly("0:a=1", "1:a=2", "2:b=1");
+        }
+    }
+
+    @Test
+    void relaxedFlushPolicyCompactsOnlyWhatAMajorityHasFlushed() {
+        try (ReplicaGroup group = group(1, 2)) {
+            group.reconfigure(FlushPolicy.OS, Retention.FOREVER, Optional.empty());
+            LeaderObserved leader = group.awaitLeader(0);
+            int leaderId = leader.replica().brokerId();
+            int follower = 3 - leaderId;
+            write(group, leader, "a=1 a=2");
+            group.raft(follower).tell(RaftCommand.RollSegment.INSTANCE);
+            group.raftStatus(follower);
+            write(group, leader, "b=1");
+            replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(read(group, follower, 0))
+                    .hasSize(3));
+            group.replica(follower).tell(new CompactionCheck(scheduler, now.get()));
+            awaitQueuedRounds(group, follower);
+            assertThat(read(group, follower, 0)).hasSize(3);
+
+            compact(group, leaderId, "1:a=2", "2:b=1");
+            compact(group, follower, "1:a=2", "2:b=1");
+            long lastIndex = group.status(leaderId).lastIndex();
+            group.replica(leaderId).tell(new CompactionCheck(scheduler, now.get()));
+            group.status(leaderId);
+            assertThat(group.raftStatus(leaderId).lastPosition().index())
+                    .as("an idle partition writes nothing")
+                    .isEqualTo(lastIndex);
+        }
+    }
+
+    /** Waits for the rounds that a replica has queued, by compacting another partition with the same scheduler. */
+    private void awaitQueuedRounds(ReplicaGroup group, int broker) {
+        group.status(broker);
+        try (ReplicaGroup other = group(1)) {
+            write(other, other.awaitLeader(0), "a=1 a=2");
+            compact(other, 1, "1:a=2");
         }
     }
 

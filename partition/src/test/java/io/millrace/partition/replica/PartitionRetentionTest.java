@@ -200,10 +200,10 @@ class PartitionRetentionTest {
             LeaderObserved leader = leaderWithRecords(group);
             int leaderId = leader.replica().brokerId();
             ActorRef<PartitionCommand> ref = leader.leaderRef().orElseThrow();
-            ref.tell(new PartitionCommand.DeleteRecordsBefore(leader.term() - 1, RECORDS, TIMESTAMP));
+            ref.tell(new PartitionCommand.DeleteRecordsBefore(leader.term() - 1, RECORDS));
             assertThat(group.status(leaderId).logStartOffset()).isEqualTo(0);
             await(() -> {
-                ref.tell(new PartitionCommand.DeleteRecordsBefore(leader.term(), RECORDS / 2, TIMESTAMP));
+                ref.tell(new PartitionCommand.DeleteRecordsBefore(leader.term(), RECORDS / 2));
                 for (int broker : BROKERS) {
                     assertThat(group.status(broker).logStartOffset()).isEqualTo(RECORDS / 2);
                 }

@@ -89,7 +89,7 @@ public final class ReplicaGroup implements AutoCloseable {
 
     private volatile int minInSync = 1;
     private volatile Optional<DedupBounds> dedup;
-    private volatile Optional<CompactionPolicy> compaction = Optional.empty();
+    volatile Optional<CompactionPolicy> compaction = Optional.empty();
     private volatile SegmentPolicy segments = SegmentPolicy.DEFAULT;
     /** The wall clock that leaders see. */
     final AtomicLong wallClockMillis = new AtomicLong(1_000_000);

@@ -420,8 +420,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     }
 
     private void truncateBefore(long offset) {
-        partition.tell(new PartitionCommand.DeleteRecordsBefore(
-                term, offset, settings.wallMillis().getAsLong()));
+        partition.tell(new PartitionCommand.DeleteRecordsBefore(term, offset));
     }
 
     private long nowMillis() {

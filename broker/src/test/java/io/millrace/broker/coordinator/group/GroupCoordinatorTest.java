@@ -436,7 +436,7 @@ class GroupCoordinatorTest {
         assertThat(checkpoint.recordCount()).as("the group and its offset").isEqualTo(2);
         commit(checkpoint, 42);
 
-        partition.expectMessage(new PartitionCommand.DeleteRecordsBefore(TERM, 42, 0));
+        partition.expectMessage(new PartitionCommand.DeleteRecordsBefore(TERM, 42));
     }
 
     @Test

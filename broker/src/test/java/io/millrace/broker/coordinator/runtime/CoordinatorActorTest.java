@@ -306,7 +306,7 @@ class CoordinatorActorTest {
         expectResponse(request, "");
         commit(expectWrite());
         commit(expectWrite());
-        partition.expectMessage(new PartitionCommand.DeleteRecordsBefore(TERM, 6, 0));
+        partition.expectMessage(new PartitionCommand.DeleteRecordsBefore(TERM, 6));
 
         KIT.stop(coordinator);
         log.headMap(6L).clear();

@@ -139,9 +139,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * There is no reply; if the command is lost, the next one covers it.
      *
      * @param term the command is ignored unless the replica is the leader in this term
-     * @param nowMillis the time in epoch milliseconds
      */
-    record DeleteRecordsBefore(long term, long offset, long nowMillis) implements Local {}
+    record DeleteRecordsBefore(long term, long offset) implements Local {}
 
     /**
      * An opaque request for the coordinator that runs on the partition's leader. Replies:

@@ -29,6 +29,12 @@ public final class ReplicaCompaction {
         /** Returns the log, or empty unless the replica is running and knows its log start offset. */
         Optional<StableFiles> stableFiles();
 
+        /** Returns an index up to which a majority has fsynced the entries, so that no power failure undoes them. */
+        long quorumFlushedIndex();
+
+        /** On a leader, makes {@link #quorumFlushedIndex} reach the commit index on all replicas soon. */
+        void requestQuorumFlush();
+
         long logStartOffset();
 
         void advanceLogStartOffset(long offset);
@@ -65,6 +71,9 @@ public final class ReplicaCompaction {
         // Also without a policy, and repeatedly: a leader postpones the truncation while a follower needs the entries.
         CleaningPlan.lastReplacedIndex(log, files.stableIndex())
                 .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
+        if (replica.compactionPolicy().isPresent()) {
+            replica.requestQuorumFlush();
+        }
         // The files may come from a replica that advanced its log start offset on its own, because its disk was full.
         replica.advanceLogStartOffset(log.firstStoredOffset());
         long startOffset = replica.logStartOffset();
@@ -76,9 +85,9 @@ public final class ReplicaCompaction {
                 .isPresent()) {
             await(check.scheduler().delete(log, startOffset));
         } else {
+            long stableIndex = Math.min(files.stableIndex(), replica.quorumFlushedIndex());
             replica.compactionPolicy()
-                    .flatMap(
-                            policy -> CleaningPlan.of(log, policy, files.stableIndex(), startOffset, check.nowMillis()))
+                    .flatMap(policy -> CleaningPlan.of(log, policy, stableIndex, startOffset, check.nowMillis()))
                     .ifPresent(plan -> await(check.scheduler().clean(log, plan)));
         }
     }
