@@ -33,12 +33,23 @@ class ArchitectureTest {
             .resideInAPackage("io.millrace.broker");
 
     @ArchTest
-    static final ArchRule ONLY_THE_API_AND_THE_LISTENERS_USE_PROTOBUF = noClasses()
+    static final ArchRule ONLY_THE_API_AND_THE_LISTENERS_USE_PUBLIC_MESSAGES = noClasses()
             .that()
             .resideOutsideOfPackages("..broker.api..", "..broker.listener..")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("io.millrace.protocol.v1", "com.google.protobuf..", "com.google.rpc..");
+            .resideInAnyPackage("io.millrace.protocol.v1", "com.google.rpc..");
+
+    /** Coordinators store their records as protobuf. Their state machines use plain Java types. */
+    @ArchTest
+    static final ArchRule ONLY_CODECS_USE_THE_PROTOBUF_LIBRARY = noClasses()
+            .that()
+            .resideOutsideOfPackages("..broker.api..", "..broker.listener..", "..broker.coordinator.format")
+            .and()
+            .haveSimpleNameNotEndingWith("Codec")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("com.google.protobuf..", "..broker.coordinator.format");
 
     @ArchTest
     static final ArchRule ONLY_THE_KAFKA_LISTENER_USES_KAFKA_CLASSES = noClasses()

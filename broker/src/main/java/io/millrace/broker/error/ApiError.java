@@ -37,7 +37,11 @@ public sealed interface ApiError {
      *
      * @param cause one of the causes that concern the transfer target
      */
-    record LeaderNotTransferred(String topic, int partition, int broker, TransferFailure cause) implements ApiError {}
+    record LeaderNotTransferred(String topic, int partition, int broker, TransferFailure cause) implements ApiError {
+        public boolean alreadyLeader() {
+            return cause == TransferFailure.ALREADY_LEADER;
+        }
+    }
 
     record OffsetOutOfRange(String topic, int partition, long offset, long earliest, long latest) implements ApiError {}
 

@@ -332,7 +332,19 @@ public final class InspectionApi {
      * @param freeBytes negative if it is not known yet
      * @param replicas the replicas that responded, ordered by topic and partition
      */
-    public record LocalReplicas(Path directory, long freeBytes, List<PartitionStatus> replicas) {}
+    public record LocalReplicas(Path directory, long freeBytes, List<LocalReplica> replicas) {}
+
+    /**
+     * A replica on this broker.
+     *
+     * @param offsetLag the number of committed offsets that it lacks
+     */
+    public record LocalReplica(String topic, int partition, long sizeBytes, long offsetLag) {
+        static LocalReplica of(PartitionStatus status) {
+            long lag = Math.max(0, status.highWatermark() - status.logEndOffset());
+            return new LocalReplica(status.topic(), status.partition(), status.sizeBytes(), lag);
+        }
+    }
 
     /** Returns this broker's replicas of the selected partitions, without the topics that the caller may not see. */
     public CompletionStage<LocalReplicas> localReplicas(BiPredicate<String, Integer> selected, RequestContext context) {
@@ -352,6 +364,7 @@ public final class InspectionApi {
                         sources.disk().state().freeBytes(),
                         replicas.stream()
                                 .flatMap(replica -> statuses.getOrDefault(replica, Optional.empty()).stream())
+                                .map(LocalReplica::of)
                                 .toList()));
     }
 

@@ -7,8 +7,6 @@ import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
-import io.millrace.partition.replica.api.PartitionStatus;
-import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.Reassignment;
@@ -80,13 +78,13 @@ final class PartitionHandlers {
                                                 .setPartitions(partitions))))));
     }
 
-    private static Map.Entry<String, DescribeLogDirsPartition> replica(PartitionStatus status) {
+    private static Map.Entry<String, DescribeLogDirsPartition> replica(InspectionApi.LocalReplica status) {
         return Map.entry(
                 status.topic(),
                 new DescribeLogDirsPartition()
                         .setPartitionIndex(status.partition())
                         .setPartitionSize(status.sizeBytes())
-                        .setOffsetLag(Math.max(0, status.highWatermark() - status.logEndOffset())));
+                        .setOffsetLag(status.offsetLag()));
     }
 
     CompletionStage<ElectLeadersResponseData> electLeaders(ElectLeadersRequestData data, KafkaRequest request) {
@@ -122,8 +120,7 @@ final class PartitionHandlers {
     }
 
     private static Map.Entry<String, PartitionResult> elected(PartitionEntry entry, EntryError error) {
-        boolean alreadyLeads = error.cause() instanceof ApiError.LeaderNotTransferred failed
-                && failed.cause() == TransferFailure.ALREADY_LEADER;
+        boolean alreadyLeads = error.cause() instanceof ApiError.LeaderNotTransferred failed && failed.alreadyLeader();
         EntryError mapped = alreadyLeads
                 ? error.mapping(ApiError.LeaderNotTransferred.class, Errors.ELECTION_NOT_NEEDED)
                 : error.mapping(ApiError.NoLeader.class, Errors.PREFERRED_LEADER_NOT_AVAILABLE);
