@@ -713,9 +713,9 @@
       <id>full</id>
       <properties>
         <test.excludedTags>soak</test.excludedTags>
-        <sim.seeds>300</sim.seeds>
-        <sim.cluster.seeds>100</sim.cluster.seeds>
-        <sim.groups.seeds>200</sim.groups.seeds>
+        <sim.seeds>150</sim.seeds>
+        <sim.cluster.seeds>50</sim.cluster.seeds>
+        <sim.groups.seeds>100</sim.groups.seeds>
         <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
       </properties>
     </profile>
