@@ -180,6 +180,7 @@ millrace {
   data-dir = $(quoted "$(broker_dir "$id")/data")
   log-file = $(quoted "$(log_file "$id")")
   auto-create-topics = on
+  cleanup-interval = 10s
   cluster {
     name = "quickstart"
     host = "127.0.0.1"

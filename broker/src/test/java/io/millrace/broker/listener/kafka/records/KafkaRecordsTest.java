@@ -33,6 +33,8 @@ import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.shaded.kafka.common.Uuid;
+import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
+import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData;
 import io.millrace.shaded.kafka.common.message.DescribeClusterRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeClusterResponseData;
 import io.millrace.shaded.kafka.common.message.FetchRequestData;
@@ -48,8 +50,10 @@ import io.millrace.shaded.kafka.common.message.MetadataResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -59,6 +63,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -124,6 +130,20 @@ class KafkaRecordsTest {
         PartitionData result = read(request.setMaxWaitMs(600_000)).get(0);
         assertThat(result.highWatermark()).as("the offset of an error (16)").isEqualTo(-1);
         return Errors.forCode(result.errorCode());
+    }
+
+    @Test
+    void documentedApisAreThoseAdvertised() throws IOException {
+        String page = Files.readString(Path.of("../docs/kafka.md"));
+        List<String> documented = Pattern.compile("[A-Z][A-Za-z]+ \\d+-\\d+")
+                .matcher(page)
+                .results()
+                .map(MatchResult::group)
+                .toList();
+        assertThat(client.call(new ApiVersionsRequestData(), 0, ApiVersionsResponseData.class)
+                        .apiKeys())
+                .map(api -> ApiKeys.forId(api.apiKey()).name + " " + api.minVersion() + "-" + api.maxVersion())
+                .containsExactlyInAnyOrderElementsOf(documented);
     }
 
     @Test
