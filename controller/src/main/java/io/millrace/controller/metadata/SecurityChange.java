@@ -7,10 +7,10 @@ import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.ScramCredential;
 import io.millrace.protocol.security.ScramMechanism;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.NavigableMap;
+import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 
 /**
  * A change to the {@link SecurityMetadata}. It travels unchanged from the broker that serves the request into the
@@ -100,10 +100,12 @@ public sealed interface SecurityChange {
 
         /** Returns the user after this change, or empty if it has no credentials. */
         Optional<User> applyTo(Optional<User> user) {
-            NavigableMap<ScramMechanism, ScramCredential> after = new TreeMap<>();
-            user.map(User::credentials).ifPresent(after::putAll);
-            delete.forEach(after::remove);
+            Map<ScramMechanism, ScramCredential> kept = new LinkedHashMap<>();
+            user.map(User::credentials).ifPresent(kept::putAll);
+            delete.forEach(kept::remove);
+            Map<ScramMechanism, ScramCredential> after = new LinkedHashMap<>();
             set.forEach(credential -> after.put(credential.mechanism(), credential));
+            kept.forEach(after::putIfAbsent);
             return after.isEmpty()
                     ? Optional.empty()
                     : Optional.of(new User(name, user.map(User::superUser).orElse(false), after));

@@ -22,6 +22,7 @@ import io.millrace.controller.metadata.SecurityChange.CreateInitialUsers;
 import io.millrace.controller.metadata.SecurityChange.CreateUser;
 import io.millrace.controller.metadata.SecurityChange.DeleteAcls;
 import io.millrace.controller.metadata.SecurityChange.DeleteUser;
+import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -122,6 +123,19 @@ class SecurityRulesTest {
     }
 
     @Test
+    void latestCredentialSurvivesOtherChangesAndEncoding() {
+        apply(setSha512("admin", "alice"));
+        apply(setSuperUser("admin", "alice", true));
+
+        var change =
+                new CreateUser(by("admin"), metadata.security().user("alice").orElseThrow());
+        var decoded = (MetadataCommand.ChangeSecurity) MetadataCodec.decode(
+                MetadataCodec.encode(new MetadataCommand.ChangeSecurity(1, UUID.randomUUID(), change)));
+
+        assertThat(((CreateUser) decoded.change()).user().latestCredential()).contains(SHA_512);
+    }
+
+    @Test
     void userIsCreatedWithItsFirstCredentialAndDeletedWithItsLast() {
         apply(setSha512("alice", "bob"));
         assertThat(metadata.security().user("bob")).contains(User.of("bob", false, List.of(SHA_512)));
@@ -211,6 +225,7 @@ class SecurityRulesTest {
 
     @Test
     void onlyTheFirstAndTheLatestChangeIdsAreKept() {
+        UUID first = metadata.security().recentChanges().get(0); // created the initial users
         int changes = SecurityMetadata.RECENT_CHANGES_MAX + 1;
         for (int i = 1; i <= changes; i++) {
             apply(new UUID(0, i), connections("alice", i));
@@ -218,9 +233,9 @@ class SecurityRulesTest {
 
         assertThat(metadata.security().recentChanges())
                 .hasSize(changes - 1)
-                .startsWith(new UUID(0, 1), new UUID(0, 3))
+                .startsWith(first, new UUID(0, 3))
                 .endsWith(new UUID(0, changes));
-        assertThat(metadata.security().secret()).isEqualTo(new UUID(0, 1).toString());
+        assertThat(metadata.security().secret()).isEqualTo(first.toString());
     }
 
     @Test

@@ -119,7 +119,9 @@ final class SecurityConversions {
     static UserListing listing(User user) {
         UserListing.Builder listing =
                 UserListing.newBuilder().setName(user.name()).setSuperUser(user.superUser());
-        user.credentials().keySet().forEach(mechanism -> listing.addMechanisms(mechanism.mechanismName()));
+        user.credentials().keySet().stream()
+                .sorted()
+                .forEach(mechanism -> listing.addMechanisms(mechanism.mechanismName()));
         return listing.build();
     }
 

@@ -4,6 +4,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Session;
 import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.controller.metadata.User;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.ScramCredential;
 import io.millrace.protocol.security.ScramMechanism;
@@ -119,8 +120,7 @@ final class PasswordVerifier {
     }
 
     private static Optional<ScramCredential> credentialOf(String user, SecurityMetadata security) {
-        return security.user(user)
-                .flatMap(found -> found.credentials().values().stream().findFirst());
+        return security.user(user).flatMap(User::latestCredential);
     }
 
     private static Optional<ScramCredential> credentialOf(
