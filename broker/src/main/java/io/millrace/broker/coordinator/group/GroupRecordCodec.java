@@ -45,11 +45,7 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
         } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
             stored.setMemberTombstone(removed.memberId());
         } else if (record instanceof CoordinatorRecord.OffsetRecord offset) {
-            stored.setOffset(StoredOffset.newBuilder()
-                    .setPartition(encodePartition(offset.partition()))
-                    .setOffset(offset.committed().offset())
-                    .setMetadata(offset.committed().metadata())
-                    .setLeaderEpoch(offset.committed().leaderEpoch()));
+            stored.setOffset(encodeOffset(offset.partition(), offset.committed()));
         } else if (record instanceof CoordinatorRecord.ClassicRecord classic) {
             stored.setClassic(ClassicGroupCodec.encode(classic.metadata()));
         } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
@@ -92,6 +88,17 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                 yield Optional.empty();
             }
         };
+    }
+
+    private static StoredOffset encodeOffset(PartitionKey partition, OffsetAndMetadata committed) {
+        StoredOffset.Builder stored = StoredOffset.newBuilder()
+                .setPartition(encodePartition(partition))
+                .setOffset(committed.offset())
+                .setMetadata(committed.metadata());
+        if (committed.leaderEpoch() != OffsetAndMetadata.NO_LEADER_EPOCH) {
+            stored.setLeaderEpoch(committed.leaderEpoch());
+        }
+        return stored.build();
     }
 
     private static CoordinatorRecord decodeOffset(String group, StoredOffset stored) {

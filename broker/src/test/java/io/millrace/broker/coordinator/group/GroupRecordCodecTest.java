@@ -3,6 +3,8 @@ package io.millrace.broker.coordinator.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.classic.ClassicGroupMetadata;
+import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
@@ -12,6 +14,7 @@ import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -62,6 +65,32 @@ class GroupRecordCodecTest {
                 new CoordinatorRecord.MemberRecord("g", "m", member),
                 "1a46 0a016d 1009 1a0408071001 22080a04080710011002 2a080a04080710021003 3001 3a0174 420170 4a0169"
                         + " 520172 5a0161 600a 680b 72060a0175120168 7a080a01631201681808");
+    }
+
+    /** Pitfall 10. The next coordinator has only what the log has. */
+    @Test
+    void offsetKeepsItsMetadataAndLeaderEpoch() throws IOException {
+        assertFormat(
+                new CoordinatorRecord.OffsetRecord("g", PARTITION, new OffsetAndMetadata(5, "x", 0)),
+                "2a0d 0a0408071001 1005 1a0178 2000");
+    }
+
+    @Test
+    void classicGroupSurvivesEncodingInEveryPhase() throws IOException {
+        List<ClassicMember.Protocol> protocols = List.of(
+                new ClassicMember.Protocol("sticky", Bytes.utf8("s")),
+                new ClassicMember.Protocol("range", Bytes.EMPTY));
+        List<ClassicMember> members = List.of(
+                new ClassicMember("b", "i", "c", "h", 10, 11, protocols),
+                new ClassicMember("a", "", "", "", 12, 13, protocols));
+        for (ClassicGroupMetadata.Phase phase : ClassicGroupMetadata.Phase.values()) {
+            var record = new CoordinatorRecord.ClassicRecord(
+                    "g",
+                    new ClassicGroupMetadata(
+                            4, phase, "consumer", "range", "a", members, Map.of("b", Bytes.utf8("p"))));
+
+            assertThat(codec.decode("g", codec.encode(record))).contains(record);
+        }
     }
 
     @Test
