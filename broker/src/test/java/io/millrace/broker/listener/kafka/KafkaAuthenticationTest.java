@@ -17,6 +17,7 @@ import com.nimbusds.jwt.SignedJWT;
 import io.millrace.broker.TestBroker;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Pem;
+import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.CreateUserRequest;
 import io.millrace.protocol.v1.DeleteUserRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
@@ -28,6 +29,7 @@ import io.millrace.shaded.kafka.common.message.SaslHandshakeRequestData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -69,9 +71,14 @@ class KafkaAuthenticationTest {
         broker = TestBroker.startSecure(
                 directory,
                 Map.of(
-                        "millrace.security.oauth.jwks-url", keys.toUri().toString(),
-                        "millrace.security.oauth.issuer", "issuer",
-                        "millrace.security.oauth.audience", "millrace"));
+                        "millrace.security.oauth.jwks-url",
+                        keys.toUri().toString(),
+                        "millrace.security.audit-file",
+                        directory.resolve("audit.log").toString(),
+                        "millrace.security.oauth.issuer",
+                        "issuer",
+                        "millrace.security.oauth.audience",
+                        "millrace"));
         createUser("alice");
     }
 
@@ -216,6 +223,45 @@ class KafkaAuthenticationTest {
                     .contains("cannot change the principal");
             assertThat(client.isClosedByBroker()).isTrue();
         }
+    }
+
+    @Test
+    void connectionAboveTheQuotaIsClosedWithoutASaslError() throws Exception {
+        SecurityServiceGrpc.newBlockingStub(broker.channel())
+                .alterQuota(AlterQuotaRequest.newBuilder()
+                        .setPrincipal("User:erin")
+                        .setConnections(1)
+                        .build());
+        try (KafkaTestClient first = connect();
+                KafkaTestClient second = connect()) {
+            for (int i = 0; i < 2; i++) { // re-authentication does not count as another connection
+                assertThat(authenticate(first, "OAUTHBEARER", bearer("erin", 600))
+                                .errorCode())
+                        .isZero();
+            }
+
+            assertThatThrownBy(() -> authenticate(second, "OAUTHBEARER", bearer("erin", 600)))
+                    .isInstanceOf(IOException.class)
+                    .isNotInstanceOf(SocketTimeoutException.class);
+            first.call(new MetadataRequestData(), 12, MetadataResponseData.class);
+        }
+    }
+
+    @Test
+    void failedLoginAndDenialAreAudited() throws Exception {
+        try (KafkaTestClient failing = connect();
+                KafkaTestClient denied = connect()) {
+            authenticate(failing, "PLAIN", "\0intruder\0guess");
+            authenticate(denied, "OAUTHBEARER", bearer("frank", 600));
+            var topic = new MetadataRequestData.MetadataRequestTopic().setName("payroll");
+            denied.call(new MetadataRequestData().setTopics(List.of(topic)), 12, MetadataResponseData.class);
+        }
+
+        assertThat(Files.readAllLines(directory.resolve("audit.log")))
+                .anySatisfy(line -> assertThat(line)
+                        .contains("authentication", "intruder", "127.0.0.1")
+                        .doesNotContain("guess"))
+                .anySatisfy(line -> assertThat(line).contains("denied", "User:frank", "payroll", "127.0.0.1"));
     }
 
     private static String saltAndIterations(String user) throws IOException {

@@ -38,16 +38,16 @@ record EntryError(Errors error, @Nullable String message, @Nullable ApiError cau
 
     static EntryError of(Throwable thrown, KafkaRequest request) {
         if (ApiException.unwrap(thrown) instanceof Refusal refusal) {
-            return new EntryError(refusal.error, refusal.getMessage(), null);
+            return new EntryError(refusal.error, request.entryMessage(refusal::getMessage), null);
         }
         ApiError cause = request.error(thrown);
         if (cause instanceof ApiError.InvalidRequest invalid && invalid.field().equals("settings")) {
-            return new EntryError(Errors.INVALID_CONFIG, invalid.problem(), cause);
+            return new EntryError(Errors.INVALID_CONFIG, request.entryMessage(invalid::problem), cause);
         } else if (cause instanceof ApiError.InvalidRequest invalid
                 && invalid.field().equals("assignment")) {
-            return new EntryError(Errors.INVALID_REPLICA_ASSIGNMENT, invalid.problem(), cause);
+            return new EntryError(Errors.INVALID_REPLICA_ASSIGNMENT, request.entryMessage(invalid::problem), cause);
         }
-        return new EntryError(KafkaErrors.of(cause), KafkaErrors.message(cause), cause);
+        return new EntryError(KafkaErrors.of(cause), request.entryMessage(() -> KafkaErrors.message(cause)), cause);
     }
 
     /** Returns this error with another code if it has the given cause. */

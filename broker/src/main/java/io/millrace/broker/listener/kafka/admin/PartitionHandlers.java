@@ -7,6 +7,7 @@ import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.Reassignment;
@@ -180,6 +181,13 @@ final class PartitionHandlers {
             if (target.replicas() != null && target.replicas().isEmpty()) {
                 throw new Refusal(
                         Errors.INVALID_REPLICA_ASSIGNMENT, "The list of replicas is empty. Name at least one broker.");
+            }
+            if (target.topic().length() > TopicName.LENGTH_MAX) {
+                // The API repeats the name for each partition, so a long one would multiply the size of the request.
+                throw new Refusal(
+                        Errors.UNKNOWN_TOPIC_OR_PARTITION,
+                        "The topic name has " + target.topic().length() + " characters; the limit is "
+                                + TopicName.LENGTH_MAX + ".");
             }
             change.addPartitionsBuilder()
                     .setTopic(target.topic())

@@ -141,10 +141,11 @@ public final class ConsumerGroupHandlers {
                     .asException();
         }
         return GroupCalls.each(
+                        request.context(),
                         names.stream(),
-                        name -> GroupCalls.call(
+                        (name, caller) -> GroupCalls.call(
                                 request,
-                                () -> groups.describe(name, request.context()),
+                                () -> groups.describe(name, caller),
                                 found -> found.map(state -> described(name, state, data, request))
                                         .orElseGet(() -> notFound(name)),
                                 error -> new DescribedGroup()

@@ -6,6 +6,7 @@ import static io.millrace.broker.listener.kafka.group.GroupCalls.each;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.group.ClassicGroupApi;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.classic.ClassicGroupMetadata.Phase;
 import io.millrace.broker.classic.ClassicMember;
@@ -51,29 +52,34 @@ final class GroupAdminHandlers {
     CompletionStage<FindCoordinatorResponseData> findCoordinator(
             FindCoordinatorRequestData data, KafkaRequest request) {
         if (request.version() >= FIND_BATCH_VERSION) {
-            return each(data.coordinatorKeys().stream().distinct(), key -> find(data.keyType(), key, request))
+            return each(
+                            request.context(),
+                            data.coordinatorKeys().stream().distinct(),
+                            (key, caller) -> find(data.keyType(), key, caller, request))
                     .thenApply(new FindCoordinatorResponseData()::setCoordinators);
         }
-        return find(data.keyType(), data.key(), request).thenApply(found -> new FindCoordinatorResponseData()
-                .setErrorCode(found.errorCode())
-                .setErrorMessage(found.errorMessage())
-                .setNodeId(found.nodeId())
-                .setHost(found.host())
-                .setPort(found.port()));
+        return find(data.keyType(), data.key(), request.context(), request)
+                .thenApply(found -> new FindCoordinatorResponseData()
+                        .setErrorCode(found.errorCode())
+                        .setErrorMessage(found.errorMessage())
+                        .setNodeId(found.nodeId())
+                        .setHost(found.host())
+                        .setPort(found.port()));
     }
 
-    private CompletionStage<Coordinator> find(byte keyType, String key, KafkaRequest request) {
+    private CompletionStage<Coordinator> find(byte keyType, String key, RequestContext caller, KafkaRequest request) {
         Coordinator result =
                 new Coordinator().setKey(key).setNodeId(-1).setPort(-1).setErrorMessage(null);
         if (keyType != GROUP_KEY_TYPE) {
             return CompletableFuture.completedFuture(result.setErrorCode(Errors.INVALID_REQUEST.code())
-                    .setErrorMessage("Millrace does not support Kafka transactions or share groups."));
+                    .setErrorMessage(request.entryMessage(
+                            () -> "Millrace does not support Kafka transactions or share groups.")));
         }
         return call(
                 request,
-                () -> apis.classicGroups().findCoordinator(key, request.context()),
+                () -> apis.classicGroups().findCoordinator(key, caller),
                 found -> result.setNodeId(found.broker()).setHost(found.host()).setPort(found.port()),
-                error -> result.setErrorMessage(KafkaErrors.message(error))
+                error -> result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)))
                         .setErrorCode(
                                 code(error) == Errors.NOT_COORDINATOR.code()
                                         ? Errors.COORDINATOR_NOT_AVAILABLE.code()
@@ -82,10 +88,11 @@ final class GroupAdminHandlers {
 
     CompletionStage<DescribeGroupsResponseData> describe(DescribeGroupsRequestData data, KafkaRequest request) {
         return each(
+                        request.context(),
                         data.groups().stream().distinct(),
-                        group -> call(
+                        (group, caller) -> call(
                                 request,
-                                () -> apis.classicGroups().describe(group, request.context()),
+                                () -> apis.classicGroups().describe(group, caller),
                                 found -> data.includeAuthorizedOperations()
                                         ? described(group, found)
                                                 .setAuthorizedOperations(
@@ -124,7 +131,8 @@ final class GroupAdminHandlers {
     private static DescribedGroup notDescribed(String group, ApiError error, KafkaRequest request) {
         DescribedGroup result = new DescribedGroup().setGroupId(group).setGroupState("Dead");
         if (request.version() >= DESCRIBE_NOT_FOUND_VERSION) {
-            return result.setErrorCode(code(error)).setErrorMessage(KafkaErrors.message(error));
+            return result.setErrorCode(code(error))
+                    .setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)));
         }
         return error instanceof ApiError.UnknownGroup ? result : result.setErrorCode(code(error));
     }
@@ -178,13 +186,13 @@ final class GroupAdminHandlers {
     }
 
     CompletionStage<DeleteGroupsResponseData> delete(DeleteGroupsRequestData data, KafkaRequest request) {
-        return each(data.groupsNames().stream().distinct(), group -> {
+        return each(request.context(), data.groupsNames().stream().distinct(), (group, caller) -> {
                     DeleteGroupRequest delete =
                             DeleteGroupRequest.newBuilder().setGroup(group).build();
                     DeletableGroupResult result = new DeletableGroupResult().setGroupId(group);
                     return call(
                             request,
-                            () -> apis.groups().deleteGroup(delete, request.context()),
+                            () -> apis.groups().deleteGroup(delete, caller),
                             done -> result,
                             error -> result.setErrorCode(code(error)));
                 })

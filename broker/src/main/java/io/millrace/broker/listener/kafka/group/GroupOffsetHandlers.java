@@ -9,6 +9,7 @@ import io.millrace.broker.api.group.GroupOffsetsApi.FetchedPosition;
 import io.millrace.broker.api.group.GroupOffsetsApi.PartitionRef;
 import io.millrace.broker.api.group.GroupOffsetsApi.Position;
 import io.millrace.broker.api.group.GroupOffsetsApi.TopicRef;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
@@ -128,8 +129,9 @@ final class GroupOffsetHandlers {
         if (request.version() >= FETCH_BATCH_VERSION) {
             Set<String> seen = new HashSet<>();
             return GroupCalls.each(
+                            request.context(),
                             data.groups().stream().filter(group -> seen.add(group.groupId())),
-                            group -> fetchGroup(group, request))
+                            (group, caller) -> fetchGroup(group, caller, request))
                     .thenApply(new OffsetFetchResponseData()::setGroups);
         }
         OffsetFetchRequestGroup group = new OffsetFetchRequestGroup()
@@ -142,7 +144,7 @@ final class GroupOffsetHandlers {
                                                 .setName(topic.name())
                                                 .setPartitionIndexes(topic.partitionIndexes()))
                                         .toList());
-        return fetchGroup(group, request).thenApply(result -> new OffsetFetchResponseData()
+        return fetchGroup(group, request.context(), request).thenApply(result -> new OffsetFetchResponseData()
                 .setErrorCode(result.errorCode())
                 .setTopics(result.topics().stream()
                         .map(GroupOffsetHandlers::unbatched)
@@ -162,7 +164,8 @@ final class GroupOffsetHandlers {
                         .toList());
     }
 
-    private CompletionStage<OffsetFetchResponseGroup> fetchGroup(OffsetFetchRequestGroup group, KafkaRequest request) {
+    private CompletionStage<OffsetFetchResponseGroup> fetchGroup(
+            OffsetFetchRequestGroup group, RequestContext caller, KafkaRequest request) {
         Map<TopicRef, Uuid> requestedIds = new HashMap<>();
         List<PartitionRef> partitions = new ArrayList<>();
         for (OffsetFetchRequestTopics topic :
@@ -176,7 +179,7 @@ final class GroupOffsetHandlers {
         OffsetFetchResponseGroup response = new OffsetFetchResponseGroup().setGroupId(group.groupId());
         return call(
                 request,
-                () -> api.fetch(group.groupId(), memberId, group.memberEpoch(), selection, request.context()),
+                () -> api.fetch(group.groupId(), memberId, group.memberEpoch(), selection, caller),
                 fetched -> response.setTopics(byTopic(fetched, requestedIds, error -> fetchCode(error, request))),
                 error -> {
                     // Version 1 can report an error only for each partition.

@@ -53,6 +53,7 @@ final class FetchHandler {
         boolean fromReplica = data.replicaId() >= 0 || data.replicaState().replicaId() >= 0;
         int waitMillis = data.maxWaitMs();
         List<Slot> slots = new ArrayList<>();
+        Set<Source> seen = new HashSet<>();
         for (FetchTopic topic : data.topics()) {
             String name = byId ? routing.topicName(topic.topicId()) : topic.topic();
             FetchableTopicResponse results =
@@ -70,6 +71,9 @@ final class FetchHandler {
                     waitMillis = 0;
                 } else {
                     Source source = new Source(name, partition.partition(), partition.currentLeaderEpoch());
+                    if (!seen.add(new Source(name, partition.partition(), -1))) {
+                        waitMillis = 0; // Each repetition would wait at the partition, and then read the same records.
+                    }
                     slots.add(new Slot(
                             new Position(source, partition.fetchOffset(), partition.partitionMaxBytes()), result));
                 }

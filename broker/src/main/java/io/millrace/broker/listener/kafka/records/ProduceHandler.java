@@ -81,8 +81,7 @@ final class ProduceHandler {
                                         .setLogAppendTimeMs(written.logAppendTimeMillis());
                                 waitedMillis.accumulateAndGet(written.response().getThrottleMillis(), Math::max);
                             })
-                            .exceptionallyCompose(
-                                    thrown -> fail(result, name, request.error(thrown), request.version()))
+                            .exceptionallyCompose(thrown -> fail(result, name, request.error(thrown), request))
                             .toCompletableFuture());
                 }
                 partition.setRecords(null); // The request stays in memory until its response has been written.
@@ -130,7 +129,9 @@ final class ProduceHandler {
         return consecutive ? first : NO_OFFSET;
     }
 
-    private CompletionStage<Void> fail(PartitionProduceResponse result, String topic, ApiError error, int version) {
+    private CompletionStage<Void> fail(
+            PartitionProduceResponse result, String topic, ApiError error, KafkaRequest request) {
+        int version = request.version();
         ApiError cause = error instanceof ApiError.MessagesRejected rejected ? rejected.first() : error;
         Errors code = errorCode(cause, version);
         if (error instanceof ApiError.OutcomeUnknown
@@ -140,7 +141,11 @@ final class ProduceHandler {
                         .isEmpty()) {
             code = Errors.NOT_LEADER_OR_FOLLOWER; // as in Kafka, so that the client's retry goes to the new leader
         }
-        result.setErrorCode(code.code()).setErrorMessage(KafkaErrors.message(cause));
+        result.setErrorCode(code.code());
+        // A message can name the topic. Topic ids are easy to guess, so an unauthorized caller must not get one.
+        if (version < TOPIC_IDS_VERSION || code != Errors.TOPIC_AUTHORIZATION_FAILED) {
+            result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(cause)));
+        }
         if (code == Errors.UNKNOWN_PRODUCER_ID) {
             // Any lower bound will do. With -1, the Java client resends the batch for ever instead of starting an
             // epoch.

@@ -9,16 +9,23 @@ import io.millrace.shaded.kafka.common.message.RequestHeaderData;
 import java.net.InetSocketAddress;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** The header of a request, and its handler's access to the connection. Thread-safe. */
 public final class KafkaRequest {
+    /** An entry of a few bytes can have a message of a thousand, so further entries get only their error code. */
+    public static final int ERROR_MESSAGES_MAX = 1_000;
+
     private final RequestHeaderData header;
     private final ConnectionResources resources;
     private final Function<Throwable, ApiError> errors;
     private final Consumer<String> closer;
     private final CompletableFuture<Void> written = new CompletableFuture<>();
+    private final AtomicInteger errorMessages = new AtomicInteger();
     private volatile boolean responseOmitted;
 
     /**
@@ -98,6 +105,11 @@ public final class KafkaRequest {
     /** Converts a failure to its error, and counts it. An unexpected exception is logged. */
     public ApiError error(Throwable thrown) {
         return errors.apply(thrown);
+    }
+
+    /** Returns the error message for one entry of the response, or null if the response has too many already. */
+    public @Nullable String entryMessage(Supplier<@Nullable String> message) {
+        return errorMessages.incrementAndGet() <= ERROR_MESSAGES_MAX ? message.get() : null;
     }
 
     public boolean isResponseOmitted() {

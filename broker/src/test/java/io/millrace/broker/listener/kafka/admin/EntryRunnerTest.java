@@ -70,6 +70,20 @@ class EntryRunnerTest {
                 .containsOnly(Errors.UNKNOWN_TOPIC_OR_PARTITION);
     }
 
+    @Test
+    void onlyTheFirstErrorsHaveAMessage() {
+        var results = new EntryRunner(request, LONG_TIMEOUT_MILLIS)
+                .change(
+                        ENTRIES,
+                        (entry, context) -> CompletableFuture.failedFuture(
+                                new EntryError.Refusal(Errors.INVALID_REQUEST, "refused")),
+                        (entry, error) -> error);
+
+        assertThat(results.toCompletableFuture().join())
+                .filteredOn(error -> error.message() != null)
+                .hasSize(KafkaRequest.ERROR_MESSAGES_MAX);
+    }
+
     /** The remaining time is rounded down, so a timeout of 1 ms ends with the next tick of the clock. */
     @Test
     void entryIsNotStartedAfterTheDeadline() {

@@ -9,6 +9,9 @@ import io.millrace.broker.api.security.SecurityApi;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterConfigsResponseData;
+import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsRequestData;
+import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsResponseData;
+import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -305,6 +308,26 @@ class KafkaAdminTest {
         assertThat(admin.listPartitionReassignments().reassignments().get()).isEmpty();
     }
 
+    /** With the name repeated for each partition, this request of 400 KB would take 2 GB. */
+    @Test
+    void reassignmentDoesNotMultiplyALongTopicName() throws Exception {
+        var topic = new AlterPartitionReassignmentsRequestData.ReassignableTopic().setName("x".repeat(32_000));
+        topic.setPartitions(Collections.nCopies(
+                60_000, new AlterPartitionReassignmentsRequestData.ReassignablePartition().setReplicas(null)));
+        try (var client = new KafkaTestClient(broker.sslContext(Optional.of(broker.issueClient("stranger")))
+                .getSocketFactory()
+                .createSocket("127.0.0.1", broker.clientPort()))) {
+            var request = new AlterPartitionReassignmentsRequestData().setTopics(List.of(topic));
+
+            assertThat(client.call(request, 0, AlterPartitionReassignmentsResponseData.class)
+                            .responses()
+                            .get(0)
+                            .partitions())
+                    .hasSize(60_000)
+                    .allMatch(result -> result.errorCode() == Errors.UNKNOWN_TOPIC_OR_PARTITION.code());
+        }
+    }
+
     // Configs
 
     @Test
@@ -483,6 +506,18 @@ class KafkaAdminTest {
         assertFails(
                 admin.describeUserScramCredentials(List.of("carol")).description("carol"),
                 ResourceNotFoundException.class);
+    }
+
+    @Test
+    void latestScramCredentialDecidesThePlainPassword() throws Exception {
+        upsert(admin, "erin", ScramMechanism.SCRAM_SHA_256, 4_096).get();
+        assertThat(identityStatus("erin")).isEqualTo(200);
+
+        var changed = new UserScramCredentialUpsertion(
+                "erin", new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4_096), "another password");
+        admin.alterUserScramCredentials(List.of(changed)).all().get();
+
+        assertThat(identityStatus("erin")).isEqualTo(401);
     }
 
     @Test

@@ -31,6 +31,7 @@ import io.millrace.shaded.kafka.common.message.MetadataRequestData;
 import io.millrace.shaded.kafka.common.message.MetadataRequestData.MetadataRequestTopic;
 import io.millrace.shaded.kafka.common.message.MetadataResponseData;
 import io.millrace.shaded.kafka.common.message.MetadataResponseData.MetadataResponseTopic;
+import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.nio.file.Path;
@@ -116,6 +117,12 @@ class KafkaRecordsAuthorizationTest {
             assertThat(alice.call(guessed, 13, MetadataResponseData.class).topics())
                     .anyMatch(topic -> topic.errorCode() == denied)
                     .allMatch(topic -> topic.name() == null);
+            for (MetadataRequestTopic guess : guessed.topics()) {
+                ProduceRequestData byId = produce("", 0, batch("a"));
+                byId.topicData().iterator().next().setTopicId(guess.topicId());
+                assertThat(alice.call(byId, 13, ProduceResponseData.class).toString())
+                        .doesNotContain(secret);
+            }
         }
     }
 }

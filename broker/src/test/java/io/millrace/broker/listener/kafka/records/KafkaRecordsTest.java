@@ -16,10 +16,12 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.produce;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.sequenced;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.withTimestamps;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 import com.google.protobuf.ByteString;
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.AdminServiceGrpc;
@@ -58,6 +60,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -328,6 +331,31 @@ class KafkaRecordsTest {
                         .mapToInt(result -> result.records().sizeInBytes())
                         .sum())
                 .isBetween(7 * MIB, 8 * MIB);
+    }
+
+    @Test
+    void fetchThatRepeatsAPartitionDoesNotWait() throws IOException {
+        FetchRequestData repeated = fetch(topic(1), at(0, 0), at(0, 0)).setMaxWaitMs(600_000);
+
+        assertTimeout(Duration.ofSeconds(30), () -> assertThat(read(repeated)).hasSize(2));
+    }
+
+    @Test
+    void onlyTheFirstErrorsOfAProduceRequestHaveAMessage() throws IOException {
+        int count = KafkaRequest.ERROR_MESSAGES_MAX + 10;
+        ProduceRequestData request = produce("missing", 0, batch("a"));
+        var topic = request.topicData().iterator().next();
+        topic.setPartitionData(Collections.nCopies(count, topic.partitionData().get(0)));
+
+        assertThat(client.call(request, 12, ProduceResponseData.class)
+                        .responses()
+                        .iterator()
+                        .next()
+                        .partitionResponses())
+                .hasSize(count)
+                .allMatch(result -> result.errorCode() == Errors.UNKNOWN_TOPIC_OR_PARTITION.code())
+                .filteredOn(result -> result.errorMessage() != null)
+                .hasSize(KafkaRequest.ERROR_MESSAGES_MAX);
     }
 
     @Test
