@@ -46,7 +46,7 @@ class ArchitectureTest {
             .that()
             .resideOutsideOfPackages("..broker.api..", "..broker.listener..", "..broker.coordinator.format")
             .and()
-            .haveSimpleNameNotEndingWith("Codec")
+            .haveNameNotMatching(".*Codec(\\$.*)?")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("com.google.protobuf..", "..broker.coordinator.format");

@@ -62,7 +62,7 @@ public final class TopicCommands implements Runnable {
             segment.ms                       7 days    Age limit of the active segment
             delete.retention.ms              1 day     How long tombstones are kept
             min.compaction.lag.ms            0         Minimum age for compaction
-            max.compaction.lag.ms            none      Age that forces compaction
+            max.compaction.lag.ms            none      Age that triggers a round
             min.cleanable.dirty.ratio        0.5       Share that starts compaction
             flush.policy                     commit*   When to fsync: commit, interval, os
             flush.interval.ms                1000*     Time between fsyncs, with interval

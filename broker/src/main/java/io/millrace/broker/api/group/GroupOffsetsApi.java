@@ -163,15 +163,29 @@ public final class GroupOffsetsApi {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkName("group", group);
         checkOptional("member_id", memberId);
+        long metadataIndex = topics.metadata().appliedIndex();
         Resolved resolved = resolve(partitions.orElse(List.of()), Operation.DESCRIBE, context);
         return groups.ask(
                         group,
                         new GroupCommand.FetchOffsets(group, memberId, memberEpoch),
                         GroupReply.Offsets.class,
                         timeouts.timeoutMillis(context))
+                .thenApply(offsets -> requireKnownTopics(offsets, metadataIndex))
                 .thenApply(offsets -> partitions.isPresent()
                         ? select(offsets, partitions.get(), resolved)
                         : visible(offsets, context));
+    }
+
+    /**
+     * Fails with a retriable error if an offset belongs to a topic that is newer than this broker's metadata. Reporting
+     * "no offset" instead would make the consumer reset its position.
+     */
+    static GroupReply.Offsets requireKnownTopics(GroupReply.Offsets offsets, long metadataIndex) {
+        if (offsets.offsets().stream().anyMatch(entry -> entry.partition().topicId() > metadataIndex)) {
+            throw new ApiError.CoordinatorUnavailable("this broker does not know all topics of the group yet")
+                    .asException();
+        }
+        return offsets;
     }
 
     private static List<FetchedPosition> select(
