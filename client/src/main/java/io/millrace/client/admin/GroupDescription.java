@@ -67,6 +67,7 @@ public record GroupDescription(
      *
      * @param groupId the id of the group
      * @param state EMPTY, REBALANCING or STABLE
+     * @param protocol the protocol that the members use
      * @param epoch the group epoch
      * @param assignor the name of the assignor in use
      * @param members the current members

@@ -364,7 +364,7 @@ class LogCleanerTest {
         CompletableFuture<Boolean> next =
                 scheduler.clean(small.log, small.plan().orElseThrow());
         while (scheduler.bytes() == 0) {
-            Thread.yield();
+            Thread.onSpinWait();
         }
         slow.cancel(false);
         assertThat(next.join()).isTrue();
