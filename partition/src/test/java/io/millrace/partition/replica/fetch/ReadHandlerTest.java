@@ -172,7 +172,7 @@ class ReadHandlerTest {
 
     /** Its end offset would send consumers that want only new records back to the beginning. */
     @Test
-    void newlyStartedFollowerDoesNotReportAnEndOffset() {
+    void newlyStartedFollowerServesNeitherRecordsNorOffsets() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.produce(ref(leader), "a");
@@ -180,10 +180,12 @@ class ReadHandlerTest {
             group.stop(follower);
             group.isolate(follower);
             group.start(follower);
-            kit.createTestProbe()
-                    .awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
-                            .as("open")
-                            .isInstanceOf(Fetched.class));
+            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
+                            group.status(follower).term())
+                    .as("open")
+                    .isPositive());
+            // It does not know the log start offset yet, so it could serve deleted records.
+            assertThat(fetch(group.replica(follower), 0, 0, COMMITTED)).isInstanceOf(NotLeader.class);
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             group.replica(follower)
                     .tell(new PartitionCommand.GetOffsets(1, OptionalLong.empty(), COMMITTED, probe.getRef()));
