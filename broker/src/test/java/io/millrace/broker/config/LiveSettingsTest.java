@@ -86,7 +86,7 @@ class LiveSettingsTest {
                                 + " as MILLRACE_CLIENT_PORT or as -Dmillrace.client.port, and restart the broker");
         assertThat(live.validateName("client").orElseThrow()).startsWith("unknown broker setting client;");
         assertThat(live.validateName("moves").orElseThrow())
-                .startsWith("unknown broker setting moves; the dynamic settings are capacity-percent,");
+                .startsWith("unknown broker setting moves; the dynamic settings are auto-create-topics,");
     }
 
     @Test
@@ -106,7 +106,7 @@ class LiveSettingsTest {
         assertThat(ConfiguredValue.allOf(startupSettings.akka()).stream()
                         .filter(ConfiguredValue::isLive)
                         .map(ConfiguredValue::key))
-                .hasSize(25)
+                .hasSize(27)
                 .contains("millrace.follower-read")
                 .doesNotContain("millrace.broker-id");
     }
