@@ -7,7 +7,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class ControllerSimulationTest {
-    private static final int SEEDS = 200;
+    private static final int SEEDS = 2 * Math.max(40, Integer.getInteger("sim.cluster.seeds", 100));
     private static final int TICKS = 600;
     private static final int BROKERS = 6;
 

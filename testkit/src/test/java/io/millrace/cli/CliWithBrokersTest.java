@@ -208,6 +208,7 @@ class CliWithBrokersTest {
         List<String> commands = List.of(
                 "topic create json-cli",
                 "topic alter json-cli -s retention.ms=-1",
+                "topic trim json-cli --all",
                 "topic list",
                 "topic describe json",
                 "group list",

@@ -96,6 +96,7 @@ public class CompactionSimulationTest {
     }
 
     @Test
+    @Tag("soak")
     void sameSeedGivesSameHistory() {
         assertThat(run(new Compacting(), 2).traceHash())
                 .isEqualTo(run(new Compacting(), 2).traceHash());

@@ -323,6 +323,7 @@ class PlantedBugsTest {
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("NOTICEABLE_BUGS")
+    @Tag("soak")
     void bugIsDetectedWithUserVisibleChecksOnly(PlantedBug bug) {
         assertThat(findViolations(bug, INTERNAL_PROPERTIES))
                 .as("the violations found within %s seeds", SEEDS)

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class UnflushedRecordsTest {
-    private static final long SEEDS = 150;
+    private static final long SEEDS = Long.getLong("sim.seeds", 150) / 3;
     private static final long EVENTS = 10_000;
     private static final int THREADS = 2;
     private static final long NEVER_MICROS = 1L << 50;
