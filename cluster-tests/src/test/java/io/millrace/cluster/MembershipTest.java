@@ -57,6 +57,7 @@ class MembershipTest {
     }
 
     @Test
+    @Tag("soak")
     void pausedBrokerIsNotRemovedAndRejoinsAfterOthersRestart(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll();
