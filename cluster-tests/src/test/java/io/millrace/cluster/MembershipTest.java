@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** How brokers bootstrap a cluster, stay in it and return to it, with real processes. */
 @Order(1) // it mostly waits for timeouts, so other tests can use the CPUs meanwhile
 @Tag("slow")
+@Tag("soak")
 class MembershipTest {
     /** Three times the former timeout of the split brain resolver, and half of the current one. */
     private static final Duration PAUSE = Duration.ofSeconds(15);
@@ -57,7 +58,6 @@ class MembershipTest {
     }
 
     @Test
-    @Tag("soak")
     void pausedBrokerIsNotRemovedAndRejoinsAfterOthersRestart(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll();

@@ -28,10 +28,10 @@ final class KafkaClients implements AutoCloseable {
 
     private static final String PRODUCER = "producer";
     private static final int PARTITIONS = 3;
-    private static final int RECORDS_PER_SECOND = 200;
+    private static final int RECORDS_PER_SECOND = 50;
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** VerifiableProducer turns retries off by default. These are the settings of an ordinary producer. */
+    /** VerifiableProducer turns retries off by default. Small batches put several of them in flight. */
     private static final String PRODUCER_PROPERTIES =
             """
             enable.idempotence=true

@@ -243,8 +243,7 @@ public enum TopicSetting {
     }
 
     /** Returns the default in canonical form, or null if there is none or the broker's configuration supplies it. */
-    @Nullable
-    String defaultValue() {
+    @Nullable String defaultValue() {
         return defaultValue;
     }
 

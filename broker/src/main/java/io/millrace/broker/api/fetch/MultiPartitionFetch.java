@@ -57,13 +57,11 @@ final class MultiPartitionFetch {
         /** Whether a fetch is in flight. */
         boolean inFlight;
 
-        @Nullable
-        PendingFetch pending;
+        @Nullable PendingFetch pending;
 
         PartitionReply.@Nullable Fetched fetched;
 
-        @Nullable
-        ApiError error;
+        @Nullable ApiError error;
 
         Slot(FetchSpec spec) {
             this.spec = spec;

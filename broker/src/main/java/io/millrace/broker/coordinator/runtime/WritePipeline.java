@@ -36,8 +36,7 @@ final class WritePipeline {
         final long requestId;
         final List<Item> items;
 
-        @Nullable
-        PartitionReply outcome;
+        @Nullable PartitionReply outcome;
 
         Write(long requestId, List<Item> items) {
             this.requestId = requestId;

@@ -65,8 +65,7 @@ public final class ResponseFrame {
     }
 
     /** Returns the open file slice that must be sent after the copied bytes, or null. */
-    @Nullable
-    FileSlice files() {
+    @Nullable FileSlice files() {
         return copiesFiles ? null : files;
     }
 

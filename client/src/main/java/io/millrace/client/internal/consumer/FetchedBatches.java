@@ -73,8 +73,7 @@ final class FetchedBatches {
      * @throws MillraceException CORRUPT_BATCH if a batch fails validation, or COMPRESSION_UNAVAILABLE if its codec
      *     cannot be loaded
      */
-    @Nullable
-    RecordCursor next() {
+    @Nullable RecordCursor next() {
         try {
             while (true) {
                 RecordCursor cursor = records;

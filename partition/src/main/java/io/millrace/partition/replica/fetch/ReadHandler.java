@@ -38,8 +38,7 @@ public final class ReadHandler {
     /** A live view of the replica. */
     public interface Replica {
         /** Returns why the replica has stopped, or null while it is running. */
-        @Nullable
-        String problem();
+        @Nullable String problem();
 
         /** Returns whether the replica is the leader and knows the current commit index. */
         boolean isServing();

@@ -39,8 +39,7 @@ public final class WriteHandler {
     /** A live view of the replica. */
     public interface Replica {
         /** Returns why the replica has stopped, or null while it is running. */
-        @Nullable
-        String problem();
+        @Nullable String problem();
 
         /** Returns whether a full disk is the only reason it stopped. */
         boolean isOutOfSpace();

@@ -41,8 +41,7 @@ final class ClassicGroup {
         ClassicMember member;
         long expiresMillis;
         /** The request that waits for the end of the current phase: a join while preparing, a sync while completing. */
-        @Nullable
-        Long heldRequest;
+        @Nullable Long heldRequest;
         /** Whether the member must still request its assignment for this generation. */
         boolean mustSync;
 
@@ -126,8 +125,7 @@ final class ClassicGroup {
     }
 
     /** Returns the member that a joining member updates or replaces, or null if it is new. */
-    @Nullable
-    ClassicMember predecessor(ClassicMember joining) {
+    @Nullable ClassicMember predecessor(ClassicMember joining) {
         Session session = sessions.getOrDefault(joining.id(), byInstanceId.get(joining.instanceId()));
         return session == null ? null : session.member;
     }

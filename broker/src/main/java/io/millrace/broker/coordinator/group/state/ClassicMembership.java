@@ -154,8 +154,7 @@ final class ClassicMembership {
         private final DecisionBuilder decision;
         private final long currentRequestId;
 
-        @Nullable
-        GroupReply reply;
+        @Nullable GroupReply reply;
 
         Output(DecisionBuilder decision, long currentRequestId) {
             this.decision = decision;
