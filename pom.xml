@@ -69,6 +69,7 @@
     <archunit.version>1.4.1</archunit.version>
     <!-- The source of kafka-messages, the client in tests, and the server that bin/bench starts. -->
     <kafka.version>4.2.2</kafka.version>
+    <h2.version>2.4.240</h2.version>
     <nats.version>2.25.3</nats.version>
     <jmh.version>1.37</jmh.version>
     <xchart.version>3.8.8</xchart.version>
@@ -431,6 +432,13 @@
         <artifactId>dnsjava</artifactId>
         <version>3.6.5</version>
         <scope>test</scope>
+      </dependency>
+
+      <!-- The embedded database of one sample. -->
+      <dependency>
+        <groupId>com.h2database</groupId>
+        <artifactId>h2</artifactId>
+        <version>${h2.version}</version>
       </dependency>
 
       <!-- Benchmarks only. -->

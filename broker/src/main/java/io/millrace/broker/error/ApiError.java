@@ -241,6 +241,31 @@ public sealed interface ApiError {
     /** The caller may change users, but not a super user. */
     record SuperUserRequired() implements ApiError {}
 
+    /** Another producer has taken over the transactional id. The request was not applied. */
+    record TransactionFenced(String transactionalId) implements ApiError {}
+
+    /** The transaction is known to be aborted. */
+    record TransactionAborted(String transactionalId, Cause cause) implements ApiError {
+        public enum Cause {
+            CLIENT,
+            TIMEOUT,
+            OPERATOR
+        }
+    }
+
+    record InvalidTransactionState(String transactionalId, String problem) implements ApiError {}
+
+    record UnknownTransactionalId(String transactionalId) implements ApiError {}
+
+    /** The previous transaction of the transactional id is still being completed. */
+    record ConcurrentTransactions(String transactionalId) implements ApiError {}
+
+    /** @param limitName what is limited, such as "partitions in a transaction" */
+    record TransactionLimitReached(String limitName, long limit) implements ApiError {}
+
+    /** An open transaction has an offset for a requested partition. */
+    record UnstableOffsets(String group) implements ApiError {}
+
     record InternalServerError(String incident) implements ApiError {}
 
     default ApiException asException() {
