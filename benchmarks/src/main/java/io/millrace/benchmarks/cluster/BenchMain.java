@@ -47,6 +47,8 @@ import picocli.CommandLine.Parameters;
             "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers),"
                     + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;"
                     + " not for NATS).",
+            "Scenario of 'transactions': 8 producers commit 10 records over 3 partitions at a time, with Kafka's"
+                    + " client (millrace-kafka, kafka and kafka-flushed).",
             "",
             "Examples:",
             "  bin/bench --quick",
@@ -74,7 +76,7 @@ final class BenchMain implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "WORK",
             defaultValue = "writes",
-            description = "'writes' or 'reads'. Default: writes.")
+            description = "'writes', 'reads' or 'transactions'. Default: writes.")
     private Scenario.Workload work = Scenario.Workload.WRITES;
 
     @Option(
@@ -326,10 +328,15 @@ final class BenchMain implements Callable<Integer> {
      * large batches.
      */
     private void warmUp(List<SystemUnderTest> measured) throws Exception {
-        for (Scenario scenario :
-                List.of(Scenario.KIB_12P, Scenario.SMALL_12P, Scenario.LATENCY, Scenario.READ_12P, Scenario.DELIVERY)) {
+        for (Scenario scenario : List.of(
+                Scenario.KIB_12P,
+                Scenario.SMALL_12P,
+                Scenario.LATENCY,
+                Scenario.READ_12P,
+                Scenario.DELIVERY,
+                Scenario.TRANSACTIONS)) {
             for (SystemUnderTest system : measured) {
-                if (scenarios.stream().noneMatch(scenario::warmsUp)) {
+                if (scenarios.stream().noneMatch(scenario::warmsUp) || !scenario.kind.supports(system)) {
                     continue;
                 }
                 int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);

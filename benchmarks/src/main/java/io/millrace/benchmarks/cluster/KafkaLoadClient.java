@@ -8,6 +8,8 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.CommonClientConfigs;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -15,6 +17,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -55,7 +58,7 @@ final class KafkaLoadClient implements LoadClient {
      * expires two minutes later. Observed with Kafka 4.2.2.
      */
     private void awaitLeaders(String topic, int partitions) throws Exception {
-        try (KafkaProducer<byte[], byte[]> producer = producer(0)) {
+        try (KafkaProducer<byte[], byte[]> producer = producer(0, Map.of())) {
             for (int partition = 0; partition < partitions; partition++) {
                 producer.send(new ProducerRecord<>(topic, partition, null, new byte[0]))
                         .get();
@@ -68,8 +71,28 @@ final class KafkaLoadClient implements LoadClient {
         admin.deleteTopics(List.of(topic)).all().get();
     }
 
-    private KafkaProducer<byte[], byte[]> producer(int lingerMillis) {
-        Map<String, Object> settings = Map.of(
+    KafkaProducer<byte[], byte[]> transactionalProducer(String transactionalId) {
+        return producer(LINGER_MILLIS, Map.of(ProducerConfig.TRANSACTIONAL_ID_CONFIG, transactionalId));
+    }
+
+    /**
+     * Starts or stops flushing each append to Kafka's transaction state log, if this client flushes its topics. The log
+     * exists once a transactional producer has been initialized, and the unflushed system shares it.
+     */
+    void flushTransactionLog(boolean start) throws Exception {
+        if (flushed) {
+            var log = new ConfigResource(ConfigResource.Type.TOPIC, "__transaction_state");
+            var change = new AlterConfigOp(
+                    new ConfigEntry("flush.messages", "1"),
+                    start ? AlterConfigOp.OpType.SET : AlterConfigOp.OpType.DELETE);
+            admin.incrementalAlterConfigs(Map.of(log, List.of(change))).all().get();
+        }
+    }
+
+    /** Creates a producer with {@code more} settings in addition to the common ones. */
+    private KafkaProducer<byte[], byte[]> producer(int lingerMillis, Map<String, Object> more) {
+        Map<String, Object> settings = new HashMap<>(more);
+        settings.putAll(Map.of(
                 ProducerConfig.BOOTSTRAP_SERVERS_CONFIG,
                 bootstrap,
                 ProducerConfig.ACKS_CONFIG,
@@ -81,13 +104,13 @@ final class KafkaLoadClient implements LoadClient {
                 ProducerConfig.BATCH_SIZE_CONFIG,
                 BATCH_BYTES_MAX,
                 ProducerConfig.BUFFER_MEMORY_CONFIG,
-                (long) BUFFER_BYTES);
+                (long) BUFFER_BYTES));
         return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
     }
 
     @Override
     public Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) {
-        KafkaProducer<byte[], byte[]> producer = producer(linger ? LINGER_MILLIS : 0);
+        KafkaProducer<byte[], byte[]> producer = producer(linger ? LINGER_MILLIS : 0, Map.of());
         return new Sender() {
             @Override
             @SuppressWarnings("FutureReturnValueIgnored") // the callback gets the same result

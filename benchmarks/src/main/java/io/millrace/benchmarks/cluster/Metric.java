@@ -33,7 +33,10 @@ enum Metric {
     PAUSE_RETAINED("longest pause of a retained partition during rebalances, ms", false, 0),
     PAUSE_MOVED("longest pause of a moved partition, ms", false, 0),
     REBALANCE_TIME("longest rebalance, s", false, 1),
-    MOVED("partitions moved by four rebalances", false, 0);
+    MOVED("partitions moved by four rebalances", false, 0),
+    TRANSACTIONS_PER_SECOND("committed transactions/s", true, 0),
+    COMMIT_P50("commit latency, p50, ms", false, 1),
+    COMMIT_P99("commit latency, p99, ms", false, 1);
 
     final String label;
     final boolean moreIsBetter;

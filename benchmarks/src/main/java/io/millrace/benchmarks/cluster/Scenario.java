@@ -19,12 +19,14 @@ enum Scenario {
     READ_12P("read-12p", Kind.READ, 1_024, 12),
     FAN_OUT("fan-out", Kind.FAN_OUT, 1_024, 1),
     DELIVERY("delivery", Kind.DELIVERY, 1_024, 1),
-    REBALANCE("rebalance", Kind.REBALANCE, 1_024, 12);
+    REBALANCE("rebalance", Kind.REBALANCE, 1_024, 12),
+    TRANSACTIONS("transactions", Kind.TRANSACTIONS, 1_024, TransactionScenario.PARTITIONS);
 
     /** A group of scenarios that is selected on the command line. */
     enum Workload {
         WRITES,
-        READS;
+        READS,
+        TRANSACTIONS;
 
         List<Scenario> scenarios() {
             return Stream.of(Scenario.values())
@@ -35,7 +37,8 @@ enum Scenario {
         /** Returns the default systems. Reads do not depend on flushing, so they omit the flush variants. */
         List<SystemUnderTest> systems() {
             return Stream.of(SystemUnderTest.values())
-                    .filter(system -> this == WRITES || system.isDefault())
+                    .filter(system ->
+                            this == TRANSACTIONS ? system.usesKafkaClient() : this == WRITES || system.isDefault())
                     .toList();
         }
     }
@@ -61,7 +64,13 @@ enum Scenario {
          * {@value Driver#PACED_PER_SECOND} records per second, round-robin to all partitions. A group starts with three
          * members, two more join, and then two leave.
          */
-        REBALANCE(Workload.READS);
+        REBALANCE(Workload.READS),
+        /**
+         * {@value TransactionScenario#PRODUCERS} producers commit transactions of {@value TransactionScenario#RECORDS}
+         * records over {@value TransactionScenario#PARTITIONS} partitions. The commit latency includes sending the
+         * records, because they linger until the commit.
+         */
+        TRANSACTIONS(Workload.TRANSACTIONS);
 
         final Workload work;
 
@@ -71,6 +80,9 @@ enum Scenario {
 
         /** Returns whether the system supports this scenario. JetStream has neither partitions nor consumer groups. */
         boolean supports(SystemUnderTest system) {
+            if (this == TRANSACTIONS) {
+                return system.usesKafkaClient();
+            }
             return this != REBALANCE || (system != SystemUnderTest.NATS && system != SystemUnderTest.NATS_FLUSHED);
         }
 
@@ -106,6 +118,8 @@ enum Scenario {
                             Metric.PAUSE_BASELINE,
                             Metric.REBALANCE_TIME,
                             Metric.MOVED);
+                case TRANSACTIONS ->
+                    List.of(Metric.TRANSACTIONS_PER_SECOND, Metric.COMMIT_P50, Metric.COMMIT_P99, Metric.SERVER_CPU);
                 case BATCH ->
                     List.of(
                             Metric.SINGLE_10,

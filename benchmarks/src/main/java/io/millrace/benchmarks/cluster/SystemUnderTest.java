@@ -49,6 +49,10 @@ enum SystemUnderTest {
         return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED && this != NATS_FLUSHED;
     }
 
+    boolean usesKafkaClient() {
+        return this == MILLRACE_KAFKA || servers == ClusterKind.KAFKA;
+    }
+
     @Override
     public String toString() {
         return label;
