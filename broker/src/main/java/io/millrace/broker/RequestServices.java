@@ -15,6 +15,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.GroupLagCache;
+import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
@@ -80,6 +81,9 @@ final class RequestServices {
         TopicLookup topics = new TopicLookup(shared.metadata()::current, resources.readiness());
         GroupCoordinatorClient groups =
                 new GroupCoordinatorClient(topics::metadata, gateway, topicChanges, core.groupLimits());
+        ProducerIdManager producerIds = new ProducerIdManager(system, core.controller(), settings.brokerId());
+        TransactionCoordinatorClient transactions =
+                new TransactionCoordinatorClient(topics::metadata, gateway, topicChanges, producerIds, 900_000);
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
@@ -95,8 +99,9 @@ final class RequestServices {
                 shared.leaders(),
                 topicChanges,
                 new LeaderTransferClient(system, core.controller()),
-                new ProducerIdManager(system, core.controller(), settings.brokerId()),
+                producerIds,
                 groups,
+                transactions,
                 inspection,
                 shared.liveness()::isAlive,
                 health,

@@ -131,10 +131,11 @@ final class ControllerDecisions {
             ClusterMetadata metadata,
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
-        // Only brokers request the internal topic. The API layer rejects such requests from users.
-        Optional<String> problem = request.name().equals(TopicName.GROUPS)
-                ? Optional.empty()
-                : TopicName.validationErrorForCreate(request.name());
+        // Only brokers request the internal topics. The API layer rejects such requests from users.
+        Optional<String> problem =
+                request.name().equals(TopicName.GROUPS) || request.name().equals(TopicName.TRANSACTIONS)
+                        ? Optional.empty()
+                        : TopicName.validationErrorForCreate(request.name());
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidTopicName(request.name(), problem.get()));
         }

@@ -30,6 +30,7 @@ import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
+import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
@@ -95,6 +96,7 @@ public record Apis(
             LeaderTransferClient leaderTransfers,
             ProducerIdManager producerIds,
             GroupCoordinatorClient groups,
+            TransactionCoordinatorClient transactions,
             InspectionService inspection,
             IntPredicate alive,
             HealthService health,

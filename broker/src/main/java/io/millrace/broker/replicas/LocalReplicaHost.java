@@ -130,11 +130,11 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     }
 
     /**
-     * Returns the context for a topic. The groups log gets small segments, so that it can be kept short: each new
+     * Returns the context for a topic. A coordinator's log gets small segments, so that it can be kept short: each new
      * coordinator reads all of it.
      */
     private static ReplicaContext contextOf(TopicMetadata topic, ReplicaContext context) {
-        return topic.name().equals(TopicName.GROUPS)
+        return TopicName.isInternal(topic.name())
                 ? context.withLog(context.log()
                         .withSegmentBytes(
                                 Math.min(GROUPS_SEGMENT_BYTES, context.log().segmentBytes())))
