@@ -1,10 +1,12 @@
 package io.millrace.broker.routing;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.protocol.record.TransactionMarker;
 import java.util.OptionalLong;
 
 /** A request from the client API to a partition's leader, or to any of its replicas. */
@@ -36,15 +38,21 @@ public sealed interface PartitionRequest {
      * Appends records. The leader modifies the bytes, so the caller must not keep a reference to them.
      *
      * @param hashes the records' hashes, as in {@link PartitionCommand.Produce}
+     * @param transactionNumber as in {@link PartitionCommand.Produce}
      */
-    record Produce(Payload batches, int recordCount, Payload hashes) implements PartitionRequest {
+    record Produce(Payload batches, int recordCount, Payload hashes, long transactionNumber)
+            implements PartitionRequest {
+        public Produce(Payload batches, int recordCount, Payload hashes) {
+            this(batches, recordCount, hashes, 0);
+        }
+
         public Produce(Payload batches, int recordCount) {
             this(batches, recordCount, Payload.EMPTY);
         }
 
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
-            return new PartitionCommand.Produce(requestId, batches, recordCount, hashes, replyTo);
+            return new PartitionCommand.Produce(requestId, batches, recordCount, hashes, transactionNumber, replyTo);
         }
 
         @Override
@@ -60,6 +68,47 @@ public sealed interface PartitionRequest {
         @Override
         public int sizeBytes() {
             return batches.sizeBytes() + hashes.sizeBytes();
+        }
+    }
+
+    /** Ends a transaction in the partition. The response to a repeated marker is the same as to the original. */
+    record WriteMarker(TransactionMarker marker, long timestampMillis) implements PartitionRequest {
+        @Override
+        public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
+            return new PartitionCommand.Produce(
+                    requestId, Payload.wrap(marker.toBatch(timestampMillis).toByteArray()), 1, replyTo);
+        }
+
+        @Override
+        public boolean isChange() {
+            return true;
+        }
+    }
+
+    /**
+     * Ends a transaction that no coordinator knows. The request is rejected if the transaction has ended or has more
+     * records than expected.
+     */
+    record ResolveTransaction(OpenTransaction expected, boolean commit, long timestampMillis)
+            implements PartitionRequest {
+        @Override
+        public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
+            TransactionMarker marker =
+                    TransactionMarker.resolving(expected.producerId(), expected.epoch(), expected.lastOffset(), commit);
+            return new WriteMarker(marker, timestampMillis).command(requestId, nowMillis, replyTo);
+        }
+
+        @Override
+        public boolean isChange() {
+            return true;
+        }
+    }
+
+    /** Lists the partition's producers. The response is a {@link PartitionReply.Producers}. */
+    record DescribeProducers() implements PartitionRequest {
+        @Override
+        public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
+            return new PartitionCommand.DescribeProducers(requestId, replyTo);
         }
     }
 

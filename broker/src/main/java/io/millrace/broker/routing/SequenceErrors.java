@@ -24,6 +24,15 @@ final class SequenceErrors {
                     outOfOrder.expectedSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
             return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
+        } else if (refused.verdict() instanceof SequenceVerdict.TransactionEnded) {
+            return new ApiError.InvalidTransactionState(
+                    "",
+                    "the write of producer " + producerId + " with epoch " + batch.epoch() + " to partition "
+                            + target.partition() + " of topic " + target.topic()
+                            + " is not part of the producer's open transaction");
+        } else if (refused.verdict() instanceof SequenceVerdict.TooManyTransactions full) {
+            return new ApiError.TransactionLimitReached(
+                    (full.aborted() ? "retained aborted" : "open") + " transactions in a partition", full.limit());
         }
         return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
     }

@@ -72,6 +72,7 @@ public final class ProducerState {
     private static final int LOG_START_BYTES = 1 + Long.BYTES;
 
     private final LogStartOffset logStart = new LogStartOffset();
+    private final TransactionIndex transactions = new TransactionIndex();
     private final ProducerTable producers;
     /** Null unless content deduplication is on. */
     private final @Nullable DedupWindow window;
@@ -256,6 +257,10 @@ public final class ProducerState {
         Iterator<PendingDigest> iterator = digests.iterator();
         iterator.next();
         return iterator.next();
+    }
+
+    public TransactionIndex transactions() {
+        return transactions;
     }
 
     /** Returns the committed log start offset. */

@@ -30,6 +30,21 @@ public sealed interface SequenceVerdict {
     /** The producer has since started a newer epoch. */
     record Fenced(short currentEpoch) implements SequenceVerdict {}
 
+    /**
+     * The batch does not belong to the producer's open transaction: its transaction has ended, it has no transaction
+     * number, or another transaction is still open. For a resolution, the transaction has changed or ended.
+     */
+    enum TransactionEnded implements SequenceVerdict {
+        TRANSACTION_ENDED
+    }
+
+    /**
+     * The batch would start a transaction, but the partition is at a limit.
+     *
+     * @param aborted whether the limit is on retained aborted transactions, not on open ones
+     */
+    record TooManyTransactions(boolean aborted, int limit) implements SequenceVerdict {}
+
     /** The batch does not start a sequence, and the producer has never written here or has expired. */
     enum UnknownProducer implements SequenceVerdict {
         UNKNOWN_PRODUCER

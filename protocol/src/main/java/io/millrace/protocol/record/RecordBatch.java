@@ -477,8 +477,8 @@ public final class RecordBatch {
                     BatchLayout.PRODUCER_EPOCH,
                     "producer " + producerId() + " has invalid epoch " + producerEpoch());
         }
-        // Control batches are not part of the producer's sequence.
-        if (baseSequence() < 0 && !isControl()) {
+        // Control batches are not part of the producer's sequence. Nor are transactional batches that a broker built.
+        if (baseSequence() < 0 && !isControl() && !(isTransactional() && baseSequence() == NO_SEQUENCE)) {
             throw corrupt(
                     Reason.BAD_PRODUCER,
                     BatchLayout.BASE_SEQUENCE,

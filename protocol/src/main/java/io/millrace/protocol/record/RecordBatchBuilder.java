@@ -35,6 +35,7 @@ public final class RecordBatchBuilder {
     private long producerId = RecordBatch.NO_PRODUCER_ID;
     private short producerEpoch = RecordBatch.NO_PRODUCER_EPOCH;
     private int baseSequence = RecordBatch.NO_SEQUENCE;
+    private int attributes;
     private boolean built;
 
     /**
@@ -133,6 +134,26 @@ public final class RecordBatchBuilder {
         return this;
     }
 
+    /**
+     * Makes this a batch of a transaction. May be called at any time before the batch is built.
+     *
+     * @param baseSequence the sequence number of the first record, or {@link RecordBatch#NO_SEQUENCE} for a batch that
+     *     a broker builds from plain records. A leader cannot detect a retry of such a batch.
+     * @throws IllegalArgumentException if any other value is negative
+     * @throws IllegalStateException after {@link #build()}
+     */
+    public RecordBatchBuilder transactional(long producerId, short producerEpoch, int baseSequence) {
+        producer(producerId, producerEpoch, baseSequence == RecordBatch.NO_SEQUENCE ? 0 : baseSequence);
+        this.baseSequence = baseSequence;
+        attributes |= BatchLayout.TRANSACTIONAL_BIT;
+        return this;
+    }
+
+    RecordBatchBuilder control(long producerId, short producerEpoch) {
+        attributes |= BatchLayout.CONTROL_BIT;
+        return transactional(producerId, producerEpoch, RecordBatch.NO_SEQUENCE);
+    }
+
     public int recordCount() {
         return count;
     }
@@ -180,7 +201,7 @@ public final class RecordBatchBuilder {
         putInt(array, BatchLayout.BATCH_LENGTH, end - BatchLayout.LENGTH_OVERHEAD);
         putInt(array, BatchLayout.PARTITION_LEADER_EPOCH, RecordBatch.NO_LEADER_EPOCH);
         array[BatchLayout.MAGIC] = BatchLayout.MAGIC_V2;
-        putShort(array, BatchLayout.ATTRIBUTES, (short) compression.id());
+        putShort(array, BatchLayout.ATTRIBUTES, (short) (attributes | compression.id()));
         putInt(array, BatchLayout.LAST_OFFSET_DELTA, count - 1);
         putLong(array, BatchLayout.BASE_TIMESTAMP, baseTimestampMillis);
         putLong(array, BatchLayout.MAX_TIMESTAMP, maxTimestampMillis);

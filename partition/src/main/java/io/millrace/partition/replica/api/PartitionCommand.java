@@ -24,9 +24,22 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      *     reuse the bytes.
      * @param recordCount the total over all batches
      * @param hashes the {@link ContentHashes} of the records; empty if content deduplication is off
+     * @param transactionNumber the coordinator's number for the transaction of transactional batches, otherwise 0. A
+     *     marker is sent as a single control batch, which contains its number.
      */
-    record Produce(long requestId, Payload batches, int recordCount, Payload hashes, ActorRef<PartitionReply> replyTo)
+    record Produce(
+            long requestId,
+            Payload batches,
+            int recordCount,
+            Payload hashes,
+            long transactionNumber,
+            ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
+        public Produce(
+                long requestId, Payload batches, int recordCount, Payload hashes, ActorRef<PartitionReply> replyTo) {
+            this(requestId, batches, recordCount, hashes, 0, replyTo);
+        }
+
         public Produce(long requestId, Payload batches, int recordCount, ActorRef<PartitionReply> replyTo) {
             this(requestId, batches, recordCount, Payload.EMPTY, replyTo);
         }
@@ -117,6 +130,12 @@ public sealed interface PartitionCommand extends ReplicaMessage {
     record DeleteRecords(long requestId, long offset, ActorRef<PartitionReply> replyTo) implements PartitionCommand {
         public static final long HIGH_WATERMARK = -1;
     }
+
+    /**
+     * Lists the producers that the leader tracks. Replies: {@link PartitionReply.Producers},
+     * {@link PartitionReply.NotLeader}, {@link PartitionReply.ReplicaFailed}.
+     */
+    record DescribeProducers(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
 
     /** Commands that only a coordinator on the replica's own broker may send. */
     sealed interface Local extends PartitionCommand permits ProduceInTerm, DeleteRecordsBefore {}

@@ -2,6 +2,7 @@ package io.millrace.partition.replica.api;
 
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
@@ -66,6 +67,13 @@ public sealed interface PartitionReply {
      */
     record Offsets(long requestId, long logStartOffset, long highWatermark, Optional<OffsetAndTimestamp> atTimestamp)
             implements PartitionReply {}
+
+    /** The producers of a partition, ordered by id. */
+    record Producers(long requestId, List<ProducerDescription> producers) implements PartitionReply {
+        public Producers {
+            producers = List.copyOf(producers);
+        }
+    }
 
     /** The coordinator's opaque response. */
     record Coordinated(long requestId, Payload response) implements PartitionReply {}

@@ -6,9 +6,6 @@ import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.javadsl.Adapter;
 import akka.serialization.ByteBufferSerializer;
 import akka.serialization.SerializerWithStringManifest;
-import io.millrace.partition.producer.DuplicateRecord;
-import io.millrace.partition.producer.ProducerBatch;
-import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -20,9 +17,7 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -37,6 +32,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String PEER = "P";
     private static final String PRODUCE = "p";
     private static final String PRODUCE_HASHED = "ph";
+    private static final String PRODUCE_IN_TRANSACTION = "pt";
+    private static final String DESCRIBE_PRODUCERS = "dp";
+    private static final String PRODUCERS = "rdp";
     private static final String FETCH = "f2";
     private static final String CANCEL_FETCH = "fa";
     private static final String GET_OFFSETS = "o2";
@@ -61,8 +59,6 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String FAILED = "rx";
     private static final String OPEN = "O";
 
-    private static final int DUPLICATE_BYTES = Integer.BYTES + Long.BYTES;
-
     private final ActorRefResolver refs;
 
     public ReplicaSerializer(ExtendedActorSystem system) {
@@ -79,7 +75,12 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         if (message instanceof PeerMessage) {
             return PEER;
         } else if (message instanceof PartitionCommand.Produce produce) {
-            return produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
+            String plain = produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
+            return produce.transactionNumber() == 0 ? plain : PRODUCE_IN_TRANSACTION;
+        } else if (message instanceof PartitionCommand.DescribeProducers) {
+            return DESCRIBE_PRODUCERS;
+        } else if (message instanceof PartitionReply.Producers) {
+            return PRODUCERS;
         } else if (message instanceof PartitionCommand.Fetch) {
             return FETCH;
         } else if (message instanceof PartitionCommand.CancelFetch) {
@@ -143,8 +144,11 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                     + 3 * peer.clusterId().length();
         } else if (message instanceof PartitionCommand.Produce produce) {
             return fixed + produce.sizeBytes();
+        } else if (message instanceof PartitionReply.Producers reply) {
+            return fixed + ProducerWireFormat.PRODUCER_BYTES * reply.producers().size();
         } else if (message instanceof PartitionReply.Produced produced) {
-            return fixed + DUPLICATE_BYTES * produced.duplicates().size();
+            return fixed
+                    + ProducerWireFormat.DUPLICATE_BYTES * produced.duplicates().size();
         } else if (message instanceof PartitionReply.Fetched fetched) {
             return fixed + fetched.batches().sizeBytes();
         } else if (message instanceof PartitionCommand.Coordinate coordinate) {
@@ -177,9 +181,16 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(produce.requestId()).putInt(produce.recordCount());
             putRef(to, produce.replyTo());
             LengthPrefixed.putPayload(to, produce.batches());
-            if (produce.hashes().sizeBytes() > 0) {
+            if (produce.hashes().sizeBytes() > 0 || produce.transactionNumber() != 0) {
                 LengthPrefixed.putPayload(to, produce.hashes());
             }
+            if (produce.transactionNumber() != 0) {
+                to.putLong(produce.transactionNumber());
+            }
+        } else if (message instanceof PartitionCommand.DescribeProducers describe) {
+            putRef(to.putLong(describe.requestId()), describe.replyTo());
+        } else if (message instanceof PartitionReply.Producers reply) {
+            ProducerWireFormat.putProducers(to.putLong(reply.requestId()), reply.producers());
         } else if (message instanceof PartitionCommand.Fetch fetch) {
             to.putLong(fetch.requestId()).putLong(fetch.offset()).putInt(fetch.maxBytes());
             to.putInt(fetch.minBytes()).putLong(fetch.maxWaitMillis());
@@ -192,12 +203,12 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(produced.requestId()).putLong(produced.baseOffset()).putInt(produced.recordCount());
             to.put((byte) (produced.repeated() ? 1 : 0));
             if (!produced.duplicates().isEmpty()) {
-                putDuplicates(to, produced.duplicates());
+                ProducerWireFormat.putDuplicates(to, produced.duplicates());
             }
         } else if (message instanceof PartitionReply.SequenceRejected refused) {
             to.putLong(refused.requestId());
-            putProducerBatch(to, refused.batch());
-            putVerdict(to, refused.verdict());
+            ProducerWireFormat.putProducerBatch(to, refused.batch());
+            ProducerWireFormat.putVerdict(to, refused.verdict());
         } else if (message instanceof PartitionReply.Fetched fetched) {
             to.putLong(fetched.requestId()).putLong(fetched.logStartOffset()).putLong(fetched.highWatermark());
             to.putInt(fetched.batches().sizeBytes());
@@ -283,12 +294,19 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         }
         long id = from.getLong();
         switch (manifest) {
-            case PRODUCE, PRODUCE_HASHED -> {
+            case PRODUCE, PRODUCE_HASHED, PRODUCE_IN_TRANSACTION -> {
                 int records = from.getInt();
                 ActorRef<PartitionReply> replyTo = getRef(from);
                 Payload batches = LengthPrefixed.getPayload(from);
                 Payload hashes = manifest.equals(PRODUCE) ? Payload.EMPTY : LengthPrefixed.getPayload(from);
-                return new PartitionCommand.Produce(id, batches, records, hashes, replyTo);
+                long number = manifest.equals(PRODUCE_IN_TRANSACTION) ? from.getLong() : 0;
+                return new PartitionCommand.Produce(id, batches, records, hashes, number, replyTo);
+            }
+            case DESCRIBE_PRODUCERS -> {
+                return new PartitionCommand.DescribeProducers(id, getRef(from));
+            }
+            case PRODUCERS -> {
+                return new PartitionReply.Producers(id, ProducerWireFormat.getProducers(from));
             }
             case FETCH -> {
                 return new PartitionCommand.Fetch(
@@ -318,10 +336,11 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             }
             case PRODUCED_WITH_DUPLICATES -> {
                 return new PartitionReply.Produced(
-                        id, from.getLong(), from.getInt(), from.get() != 0, getDuplicates(from));
+                        id, from.getLong(), from.getInt(), from.get() != 0, ProducerWireFormat.getDuplicates(from));
             }
             case SEQUENCE_REJECTED -> {
-                return new PartitionReply.SequenceRejected(id, getProducerBatch(from), getVerdict(from));
+                return new PartitionReply.SequenceRejected(
+                        id, ProducerWireFormat.getProducerBatch(from), ProducerWireFormat.getVerdict(from));
             }
             case FETCHED -> {
                 long logStartOffset = from.getLong();
@@ -385,58 +404,6 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     private <T> ActorRef<T> getRef(ByteBuffer from) {
         return refs.resolveActorRef(getString(from));
-    }
-
-    private static void putProducerBatch(ByteBuffer to, ProducerBatch batch) {
-        to.putLong(batch.producerId()).putShort(batch.epoch());
-        to.putInt(batch.baseSequence()).putInt(batch.recordCount());
-    }
-
-    private static ProducerBatch getProducerBatch(ByteBuffer from) {
-        return new ProducerBatch(from.getLong(), from.getShort(), from.getInt(), from.getInt());
-    }
-
-    private static void putDuplicates(ByteBuffer to, List<DuplicateRecord> duplicates) {
-        to.putInt(duplicates.size());
-        duplicates.forEach(duplicate -> to.putInt(duplicate.recordIndex()).putLong(duplicate.offset()));
-    }
-
-    private static List<DuplicateRecord> getDuplicates(ByteBuffer from) {
-        int count = from.getInt();
-        if (count < 0 || count > from.remaining() / DUPLICATE_BYTES) {
-            throw new IllegalArgumentException(
-                    "Invalid duplicate count " + count + " with " + from.remaining() + " bytes left");
-        }
-        List<DuplicateRecord> duplicates = new ArrayList<>(count);
-        for (int i = 0; i < count; i++) {
-            duplicates.add(new DuplicateRecord(from.getInt(), from.getLong()));
-        }
-        return duplicates;
-    }
-
-    private static void putVerdict(ByteBuffer to, SequenceVerdict verdict) {
-        if (verdict instanceof SequenceVerdict.OutOfOrder outOfOrder) {
-            to.put((byte) 1).putInt(outOfOrder.expectedSequence());
-        } else if (verdict instanceof SequenceVerdict.Fenced fenced) {
-            to.put((byte) 2).putShort(fenced.currentEpoch());
-        } else if (verdict instanceof SequenceVerdict.DuplicateTooOld) {
-            to.put((byte) 3);
-        } else if (verdict instanceof SequenceVerdict.UnknownProducer) {
-            to.put((byte) 4);
-        } else {
-            throw new IllegalArgumentException("Verdict is not a rejection: " + verdict);
-        }
-    }
-
-    private static SequenceVerdict getVerdict(ByteBuffer from) {
-        byte kind = from.get();
-        return switch (kind) {
-            case 1 -> new SequenceVerdict.OutOfOrder(from.getInt());
-            case 2 -> new SequenceVerdict.Fenced(from.getShort());
-            case 3 -> SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD;
-            case 4 -> SequenceVerdict.UnknownProducer.UNKNOWN_PRODUCER;
-            default -> throw new IllegalArgumentException("unknown verdict " + kind);
-        };
     }
 
     private static void putBroker(ByteBuffer to, OptionalInt broker) {

@@ -1,0 +1,244 @@
+package io.millrace.partition.producer;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The transactions of a partition: the open ones, the aborted ones, and the number of each producer's last marker. It
+ * is a deterministic function of the log.
+ *
+ * <p>The public methods describe the committed entries, which is what consumers may see. The leader decides on writes
+ * with two overlays on top of that state, one for appended entries and one for its own proposals. A truncation rebuilds
+ * the first overlay, so the committed state is never rolled back.
+ */
+public final class TransactionIndex {
+    /** The limit on open transactions. It is low enough that the producer table can always evict another producer. */
+    public static final int OPEN_MAX = ProducerTable.PRODUCERS_MAX / 2;
+
+    /** The number of retained aborts at which new transactions are rejected. An abort takes 32 bytes. */
+    public static final int ABORTED_MAX = 1_000_000;
+
+    /** The limit on producers without an open transaction. Must be the same on all replicas. */
+    static final int IDLE_MAX = 2 * ProducerTable.PRODUCERS_MAX;
+
+    /** How long a producer is kept after it has expired from the producer table, in addition to a second period. */
+    private static final long EXPIRY_MARGIN_MILLIS = Duration.ofDays(1).toMillis();
+
+    /** An uncommitted entry's effect. Exactly one of the two values is present. */
+    private record Pending(long index, @Nullable TransactionUpdate update, @Nullable LogTime time) {}
+
+    /** The committed producers, least recently updated first. */
+    private final Map<Long, TransactionalProducer> committed = new LinkedHashMap<>();
+    /** The committed open transactions, by first offset. */
+    private final TreeMap<Long, OpenTransaction> open = new TreeMap<>();
+
+    private AbortLog aborts = new AbortLog();
+    private long timeMillis;
+
+    private final ArrayDeque<Pending> uncommitted = new ArrayDeque<>();
+    private final Map<Long, TransactionalProducer> appended = new HashMap<>();
+    private final Map<Long, TransactionalProducer> proposed = new HashMap<>();
+
+    TransactionIndex() {}
+
+    // The committed state
+
+    /** Returns the first offset of the oldest open transaction, or the high watermark if that is lower. */
+    public long lastStableOffset(long highWatermark) {
+        return open.isEmpty() ? highWatermark : Math.min(highWatermark, open.firstKey());
+    }
+
+    /** Returns the open transactions, oldest first. */
+    public List<OpenTransaction> open() {
+        return List.copyOf(open.values());
+    }
+
+    public int openCount() {
+        return open.size();
+    }
+
+    /**
+     * Returns the aborted transactions that overlap a range. The result shares memory with this index, so a large range
+     * costs no more than a small one.
+     *
+     * @param toOffset exclusive
+     */
+    public AbortedTransactions aborted(long fromOffset, long toOffset) {
+        return aborts.overlapping(fromOffset, toOffset);
+    }
+
+    Map<Long, TransactionalProducer> committedProducers() {
+        return committed;
+    }
+
+    // Leader decisions
+
+    /** Returns a producer's state after everything appended and proposed so far. */
+    TransactionalProducer latestOf(long producerId) {
+        TransactionalProducer state = proposed.get(producerId);
+        return state != null ? state : appendedOf(producerId);
+    }
+
+    /** Returns a producer's state after everything appended so far. */
+    TransactionalProducer appendedOf(long producerId) {
+        TransactionalProducer state = appended.get(producerId);
+        return state != null ? state : committed.getOrDefault(producerId, TransactionalProducer.UNKNOWN);
+    }
+
+    /** Returns why no further transaction may start. Every producer with an update in flight counts as open. */
+    Optional<SequenceVerdict> checkCapacity() {
+        if (aborts.size() >= ABORTED_MAX) {
+            return Optional.of(new SequenceVerdict.TooManyTransactions(true, ABORTED_MAX));
+        }
+        return open.size() + appended.size() + proposed.size() >= OPEN_MAX
+                ? Optional.of(new SequenceVerdict.TooManyTransactions(false, OPEN_MAX))
+                : Optional.empty();
+    }
+
+    void propose(TransactionUpdate update) {
+        proposed.put(update.producerId(), latestOf(update.producerId()).after(update, timeMillis));
+    }
+
+    void abandonProposed() {
+        proposed.clear();
+    }
+
+    // Log events
+
+    void onAppended(long index, TransactionUpdate update) {
+        uncommitted.add(new Pending(index, update, null));
+        addToAppended(update);
+        removeIfLatest(proposed, update);
+    }
+
+    void onLogTime(long index, LogTime time) {
+        uncommitted.add(new Pending(index, null, time));
+    }
+
+    private void addToAppended(TransactionUpdate update) {
+        appended.put(update.producerId(), appendedOf(update.producerId()).after(update, timeMillis));
+    }
+
+    private static void removeIfLatest(Map<Long, TransactionalProducer> overlay, TransactionUpdate update) {
+        overlay.computeIfPresent(
+                update.producerId(), (id, state) -> state.lastOffset() == update.lastOffset() ? null : state);
+    }
+
+    void onTruncated(long fromIndex) {
+        uncommitted.removeIf(pending -> pending.index() >= fromIndex);
+        appended.clear();
+        for (Pending pending : uncommitted) {
+            if (pending.update() != null) {
+                addToAppended(pending.update());
+            }
+        }
+    }
+
+    void onCommitted(long index) {
+        while (!uncommitted.isEmpty() && uncommitted.getFirst().index() <= index) {
+            Pending pending = uncommitted.removeFirst();
+            if (pending.update() != null) {
+                commit(pending.update());
+            } else if (pending.time() != null) {
+                expire(pending.time());
+            }
+        }
+    }
+
+    private void commit(TransactionUpdate update) {
+        long id = update.producerId();
+        TransactionalProducer before = committed.getOrDefault(id, TransactionalProducer.UNKNOWN);
+        committed.remove(id);
+        open.remove(before.firstOffset());
+        put(id, before.after(update, timeMillis));
+        if (before.isOpen()
+                && update instanceof TransactionUpdate.End end
+                && !end.marker().commit()) {
+            aborts.add(id, before.firstOffset(), end.lastOffset(), lastStableOffset(end.lastOffset() + 1));
+        }
+        removeIfLatest(appended, update);
+        for (Iterator<TransactionalProducer> oldest = committed.values().iterator();
+                committed.size() - open.size() > IDLE_MAX; ) {
+            if (!oldest.next().isOpen()) {
+                oldest.remove();
+            }
+        }
+    }
+
+    private void put(long id, TransactionalProducer state) {
+        committed.put(id, state);
+        if (state.isOpen()) {
+            open.put(
+                    state.firstOffset(),
+                    new OpenTransaction(id, state.epoch(), state.firstOffset(), state.lastOffset()));
+        }
+    }
+
+    private void expire(LogTime time) {
+        timeMillis = Math.max(timeMillis, time.millis());
+        long before = time.expireBefore() - (time.millis() - time.expireBefore()) - EXPIRY_MARGIN_MILLIS;
+        committed.values().removeIf(state -> !state.isOpen() && state.millis() < before);
+    }
+
+    /** Forgets the aborted transactions that have no records from this offset on. */
+    void removeAbortedBefore(long offset) {
+        aborts.removeBefore(offset);
+    }
+
+    // Serialization
+
+    /** Returns whether there is no committed state to serialize. */
+    boolean isEmpty() {
+        return committed.isEmpty() && aborts.size() == 0;
+    }
+
+    /** Replaces the state of a new index with the committed state of another one. */
+    void copyCommitted(TransactionIndex from) {
+        committed.putAll(from.committed);
+        open.putAll(from.open);
+        aborts = from.aborts.copy();
+        timeMillis = from.timeMillis;
+    }
+
+    /** Sets the log time of an index that was not serialized because it was empty. */
+    void restoreTime(long millis) {
+        timeMillis = Math.max(timeMillis, millis);
+    }
+
+    int sizeInBytes() {
+        return 4 + committed.size() * (8 + TransactionalProducer.BYTES) + aborts.sizeInBytes();
+    }
+
+    /**
+     * Writes the committed state, except for the log time, which the producer table has too:
+     *
+     * <pre>
+     * producers, 4 bytes │ per producer, least recently updated first: id, 8 │ {@link TransactionalProducer}, 42
+     * aborts, 4 │ per abort: producer id, 8 │ first offset, 8 │ marker offset, 8 │ last stable offset, 8
+     * </pre>
+     */
+    void writeTo(ByteWriter to) {
+        to.put(committed.size(), 4);
+        committed.forEach((id, state) -> {
+            to.put(id, 8);
+            state.writeTo(to);
+        });
+        aborts.writeTo(to);
+    }
+
+    /** Reads the output of {@link #writeTo} into a new index. */
+    void readFrom(ByteReader from) {
+        for (long remaining = from.count(8 + TransactionalProducer.BYTES); remaining > 0; remaining--) {
+            put(from.get(8), TransactionalProducer.readFrom(from));
+        }
+        aborts = AbortLog.readFrom(from);
+    }
+}
