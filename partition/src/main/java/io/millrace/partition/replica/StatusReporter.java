@@ -44,6 +44,8 @@ final class StatusReporter {
                         state.offsets(),
                         state.log(),
                         state.logStartOffset(),
+                        state.offsets().highWatermark(),
+                        0,
                         corruption,
                         writes.counters())));
     }

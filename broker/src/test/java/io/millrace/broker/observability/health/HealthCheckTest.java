@@ -98,6 +98,8 @@ class HealthCheckTest {
                 90,
                 90,
                 1_000,
+                90,
+                0,
                 new ProposalCounters(0, 0, 0),
                 peers);
     }

@@ -84,7 +84,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
 
         /** Returns a linearizable copy of this fetch. */
         public Fetch linearizable() {
-            ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true);
+            ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true, mode.readCommitted());
             return new Fetch(
                     requestId, offset, maxBytes, minBytes, maxWaitMillis, linearizableMode, zeroCopyBytesMax, replyTo);
         }

@@ -51,12 +51,17 @@ public sealed interface PartitionReply {
      * @param batches whole record batches, the first of which contains the requested offset; empty if no data arrived
      *     in time
      * @param highWatermark the offset after the last committed record
+     * @param lastStableOffset the first offset of the oldest open transaction, or the high watermark if there is none
      */
-    record Fetched(long requestId, LogSlice batches, long logStartOffset, long highWatermark)
+    record Fetched(long requestId, LogSlice batches, long logStartOffset, long highWatermark, long lastStableOffset)
             implements PartitionReply {
+        public Fetched(long requestId, LogSlice batches, long logStartOffset, long highWatermark) {
+            this(requestId, batches, logStartOffset, highWatermark, highWatermark);
+        }
+
         /** Returns a copy with only the offsets and no records. */
         public Fetched withoutBatches() {
-            return new Fetched(requestId, LogSlice.EMPTY, logStartOffset, highWatermark);
+            return new Fetched(requestId, LogSlice.EMPTY, logStartOffset, highWatermark, lastStableOffset);
         }
     }
 
@@ -65,8 +70,18 @@ public sealed interface PartitionReply {
      *
      * @param atTimestamp the record found by timestamp; empty if none matches or no timestamp was given
      */
-    record Offsets(long requestId, long logStartOffset, long highWatermark, Optional<OffsetAndTimestamp> atTimestamp)
-            implements PartitionReply {}
+    record Offsets(
+            long requestId,
+            long logStartOffset,
+            long highWatermark,
+            long lastStableOffset,
+            Optional<OffsetAndTimestamp> atTimestamp)
+            implements PartitionReply {
+        public Offsets(
+                long requestId, long logStartOffset, long highWatermark, Optional<OffsetAndTimestamp> atTimestamp) {
+            this(requestId, logStartOffset, highWatermark, highWatermark, atTimestamp);
+        }
+    }
 
     /** The producers of a partition, ordered by id. */
     record Producers(long requestId, List<ProducerDescription> producers) implements PartitionReply {

@@ -21,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  * @param logStartOffset the first offset that can be read
  * @param highWatermark the offset after the last record that this replica knows to be committed
  * @param logEndOffset the offset after the last record in the log, committed or not
+ * @param lastStableOffset the first offset of the oldest open transaction, or the high watermark if there is none
+ * @param openTransactions the number of transactions that have records below the high watermark and no marker there
  * @param proposed proposal counters since the replica started
  * @param peers the other members; only filled in on a leader
  */
@@ -42,6 +44,8 @@ public record PartitionStatus(
         long highWatermark,
         long logEndOffset,
         long sizeBytes,
+        long lastStableOffset,
+        int openTransactions,
         ProposalCounters proposed,
         List<Peer> peers) {
     public PartitionStatus {
@@ -67,6 +71,8 @@ public record PartitionStatus(
                 0,
                 0,
                 0,
+                0,
+                0,
                 ProposalCounters.NONE,
                 List.of());
     }
@@ -75,7 +81,15 @@ public record PartitionStatus(
     public static PartitionStatus withoutRecords(
             ReplicaId id, RaftStatus raft, ReplicaLog log, @Nullable String corruption) {
         return running(
-                id, raft, new PartitionOffsets(0, 0, 0), log, log.startOffset(), corruption, ProposalCounters.NONE);
+                id,
+                raft,
+                new PartitionOffsets(0, 0, 0),
+                log,
+                log.startOffset(),
+                0,
+                0,
+                corruption,
+                ProposalCounters.NONE);
     }
 
     public static PartitionStatus running(
@@ -84,6 +98,8 @@ public record PartitionStatus(
             PartitionOffsets offsets,
             ReplicaLog log,
             long logStartOffset,
+            long lastStableOffset,
+            int openTransactions,
             @Nullable String corruption,
             ProposalCounters proposed) {
         List<Peer> peers = raft.peers().entrySet().stream()
@@ -114,6 +130,8 @@ public record PartitionStatus(
                 offsets.highWatermark(),
                 offsets.logEndOffset(),
                 log.sizeBytes(),
+                lastStableOffset,
+                openTransactions,
                 proposed,
                 peers);
     }

@@ -7,22 +7,31 @@ package io.millrace.partition.replica.api;
  *     lag behind the leader. It cannot know that an offset does not exist, so it redirects such reads to the leader.
  * @param linearizable whether the read must see every write acknowledged before it. The replica confirms this with a
  *     quorum first.
+ * @param readCommitted whether the read stops at the last stable offset and omits aborted transactions
  */
-public record ReadMode(boolean anyReplica, boolean linearizable) {
+public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCommitted) {
     /** A read from the leader, up to its commit index. */
     public static final ReadMode LEADER = new ReadMode(false, false);
 
     private static final int ANY_REPLICA = 1;
     private static final int LINEARIZABLE = 2;
+    private static final int READ_COMMITTED = 4;
+
+    /** Creates a mode that also reads the records of open and aborted transactions. */
+    public ReadMode(boolean anyReplica, boolean linearizable) {
+        this(anyReplica, linearizable, false);
+    }
 
     byte code() {
-        return (byte) ((anyReplica ? ANY_REPLICA : 0) | (linearizable ? LINEARIZABLE : 0));
+        return (byte) ((anyReplica ? ANY_REPLICA : 0)
+                | (linearizable ? LINEARIZABLE : 0)
+                | (readCommitted ? READ_COMMITTED : 0));
     }
 
     static ReadMode ofCode(byte code) {
-        if ((code & ~(ANY_REPLICA | LINEARIZABLE)) != 0) {
+        if ((code & ~(ANY_REPLICA | LINEARIZABLE | READ_COMMITTED)) != 0) {
             throw new IllegalArgumentException("Unknown read mode code " + code);
         }
-        return new ReadMode((code & ANY_REPLICA) != 0, (code & LINEARIZABLE) != 0);
+        return new ReadMode((code & ANY_REPLICA) != 0, (code & LINEARIZABLE) != 0, (code & READ_COMMITTED) != 0);
     }
 }

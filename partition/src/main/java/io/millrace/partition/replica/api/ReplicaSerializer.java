@@ -211,7 +211,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             ProducerWireFormat.putVerdict(to, refused.verdict());
         } else if (message instanceof PartitionReply.Fetched fetched) {
             to.putLong(fetched.requestId()).putLong(fetched.logStartOffset()).putLong(fetched.highWatermark());
-            to.putInt(fetched.batches().sizeBytes());
+            to.putLong(fetched.lastStableOffset()).putInt(fetched.batches().sizeBytes());
             fetched.batches().chunks().forEach(piece -> to.put(piece.array(), piece.arrayOffset(), piece.sizeBytes()));
         } else if (message instanceof PartitionCommand.GetOffsets get) {
             to.putLong(get.requestId()).put(get.mode().code());
@@ -225,6 +225,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             putRef(to, get.replyTo());
         } else if (message instanceof PartitionReply.Offsets offsets) {
             to.putLong(offsets.requestId()).putLong(offsets.logStartOffset()).putLong(offsets.highWatermark());
+            to.putLong(offsets.lastStableOffset());
             OffsetAndTimestamp found = offsets.atTimestamp().orElse(null);
             to.put((byte) (found == null ? 0 : 1));
             if (found != null) {
@@ -345,16 +346,22 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case FETCHED -> {
                 long logStartOffset = from.getLong();
                 long highWatermark = from.getLong();
+                long lastStableOffset = from.getLong();
                 return new PartitionReply.Fetched(
-                        id, LogSlice.of(LengthPrefixed.getPayload(from)), logStartOffset, highWatermark);
+                        id,
+                        LogSlice.of(LengthPrefixed.getPayload(from)),
+                        logStartOffset,
+                        highWatermark,
+                        lastStableOffset);
             }
             case OFFSETS -> {
                 long logStartOffset = from.getLong();
                 long highWatermark = from.getLong();
+                long lastStableOffset = from.getLong();
                 Optional<OffsetAndTimestamp> found = from.get() == 0
                         ? Optional.empty()
                         : Optional.of(new OffsetAndTimestamp(from.getLong(), from.getLong()));
-                return new PartitionReply.Offsets(id, logStartOffset, highWatermark, found);
+                return new PartitionReply.Offsets(id, logStartOffset, highWatermark, lastStableOffset, found);
             }
             case COORDINATE -> {
                 long maxWaitMillis = from.getLong();
