@@ -88,6 +88,34 @@ public final class GroupCoordinatorClient {
                 .thenApply(reply -> unwrapReply(reply, responseType));
     }
 
+    /**
+     * Adds offsets to an open transaction. Returns {@link GroupReply.OffsetsCommitted}, or {@link GroupReply.Classic}
+     * if a classic group rejects the sender.
+     *
+     * @param deadlineMillis a time on the gateway's clock
+     */
+    public CompletionStage<GroupReply> commitInTransaction(
+            GroupCommand.TransactionalCommit commit, long deadlineMillis) {
+        return ask(commit.group(), commit, GroupReply.class, Math.max(1, deadlineMillis - gateway.nowMillis()));
+    }
+
+    /**
+     * Commits or discards the offsets of a transaction. Idempotent. The group need not exist.
+     *
+     * @param deadlineMillis a time on the gateway's clock
+     */
+    public CompletionStage<Void> endTransaction(
+            String group, long producerId, long transactionNumber, boolean commit, long deadlineMillis) {
+        GroupCommand end = new GroupCommand.EndTransaction(group, producerId, transactionNumber, commit);
+        return ask(group, end, GroupReply.Done.class, Math.max(1, deadlineMillis - gateway.nowMillis()))
+                .thenAccept(done -> {});
+    }
+
+    /** Returns the time on the gateway's clock. */
+    public long nowMillis() {
+        return gateway.nowMillis();
+    }
+
     public CompletionStage<List<CoordinatorGroups>> list(long timeoutMillis) {
         return list(partition -> true, timeoutMillis);
     }
@@ -159,6 +187,8 @@ public final class GroupCoordinatorClient {
                         || command instanceof GroupCommand.Classic
                         || command instanceof GroupCommand.KafkaCommit
                         || (command instanceof GroupCommand.Commit commit && commit.allowRewind())
+                        || (command instanceof GroupCommand.TransactionalCommit pending
+                                && pending.commit().allowRewind())
                 ? CommandKind.WRITE
                 : CommandKind.IDEMPOTENT_WRITE;
     }
@@ -175,7 +205,9 @@ public final class GroupCoordinatorClient {
                 || (command instanceof GroupCommand.Heartbeat heartbeat && heartbeat.epoch() == 0)
                 || (command instanceof GroupCommand.ConsumerHeartbeat consumer && consumer.epoch() == 0)
                 || command instanceof GroupCommand.Classic
-                || command instanceof GroupCommand.KafkaCommit;
+                || command instanceof GroupCommand.KafkaCommit
+                || command instanceof GroupCommand.TransactionalCommit
+                || command instanceof GroupCommand.EndTransaction;
         return createsGroup
                 ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)
                 : CompletableFuture.completedFuture(coordinators.topic());

@@ -4,10 +4,12 @@ import io.millrace.broker.coordinator.format.StoredGrant;
 import io.millrace.broker.coordinator.format.StoredGroup;
 import io.millrace.broker.coordinator.format.StoredGroupRecord;
 import io.millrace.broker.coordinator.format.StoredKafkaConsumer;
+import io.millrace.broker.coordinator.format.StoredLastMarker;
 import io.millrace.broker.coordinator.format.StoredMarker;
 import io.millrace.broker.coordinator.format.StoredMember;
 import io.millrace.broker.coordinator.format.StoredOffset;
 import io.millrace.broker.coordinator.format.StoredPartition;
+import io.millrace.broker.coordinator.format.StoredPendingOffset;
 import io.millrace.broker.coordinator.format.StoredSubscriber;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.group.state.Member;
@@ -52,6 +54,22 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
             stored.setOffsetTombstone(encodePartition(removed.partition()));
         } else if (record instanceof CoordinatorRecord.GroupDamaged) {
             stored.setDamaged(StoredMarker.getDefaultInstance());
+        } else if (record instanceof CoordinatorRecord.PendingOffset pending) {
+            stored.setPendingOffset(StoredPendingOffset.newBuilder()
+                    .setProducerId(pending.producerId())
+                    .setTransactionNumber(pending.transactionNumber())
+                    .setOffset(encodeOffset(pending.partition(), pending.offset()))
+                    .setSequence(pending.sequence()));
+        } else if (record instanceof CoordinatorRecord.PendingOffsetTombstone removed) {
+            stored.setPendingOffsetTombstone(StoredPendingOffset.newBuilder()
+                    .setProducerId(removed.producerId())
+                    .setOffset(StoredOffset.newBuilder().setPartition(encodePartition(removed.partition()))));
+        } else if (record instanceof CoordinatorRecord.MarkerRecord marker) {
+            stored.setTransactionMarker(StoredLastMarker.newBuilder()
+                    .setProducerId(marker.producerId())
+                    .setTransactionNumber(marker.transactionNumber()));
+        } else if (record instanceof CoordinatorRecord.MarkerTombstone removed) {
+            stored.setTransactionMarkerTombstone(removed.producerId());
         } else {
             throw new IllegalStateException("unexpected record: " + record);
         }
@@ -78,6 +96,19 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
             case CLASSIC ->
                 Optional.of(new CoordinatorRecord.ClassicRecord(group, ClassicGroupCodec.decode(stored.getClassic())));
             case DAMAGED -> Optional.of(damaged(group));
+            case PENDING_OFFSET -> Optional.of(decodePending(group, stored.getPendingOffset()));
+            case PENDING_OFFSET_TOMBSTONE -> {
+                CoordinatorRecord.PendingOffset removed = decodePending(group, stored.getPendingOffsetTombstone());
+                yield Optional.of(
+                        new CoordinatorRecord.PendingOffsetTombstone(group, removed.producerId(), removed.partition()));
+            }
+            case TRANSACTION_MARKER ->
+                Optional.of(new CoordinatorRecord.MarkerRecord(
+                        group,
+                        stored.getTransactionMarker().getProducerId(),
+                        stored.getTransactionMarker().getTransactionNumber()));
+            case TRANSACTION_MARKER_TOMBSTONE ->
+                Optional.of(new CoordinatorRecord.MarkerTombstone(group, stored.getTransactionMarkerTombstone()));
             case TYPE_NOT_SET -> {
                 // A later type is a field with a new number. A known number with another wire type is malformed.
                 var unknown = stored.getUnknownFields().asMap().keySet();
@@ -101,7 +132,18 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
         return stored.build();
     }
 
-    private static CoordinatorRecord decodeOffset(String group, StoredOffset stored) {
+    private static CoordinatorRecord.PendingOffset decodePending(String group, StoredPendingOffset stored) {
+        CoordinatorRecord.OffsetRecord offset = decodeOffset(group, stored.getOffset());
+        return new CoordinatorRecord.PendingOffset(
+                group,
+                stored.getProducerId(),
+                stored.getTransactionNumber(),
+                offset.partition(),
+                offset.committed(),
+                stored.getSequence());
+    }
+
+    private static CoordinatorRecord.OffsetRecord decodeOffset(String group, StoredOffset stored) {
         return new CoordinatorRecord.OffsetRecord(
                 group,
                 decodePartition(stored.getPartition()),

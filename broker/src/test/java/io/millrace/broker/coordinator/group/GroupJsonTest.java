@@ -23,7 +23,7 @@ class GroupJsonTest {
     private static final String COMMAND_IDS =
             """
             classic commit consumer-heartbeat delete delete-offsets describe describe-classic fetch-offsets heartbeat
-            kafka-commit leave list-groups
+            kafka-commit leave list-groups transactional-commit end-transaction
             """;
     private static final String REPLY_IDS =
             """
@@ -35,6 +35,7 @@ class GroupJsonTest {
             """
             coordinator-unavailable fenced-member-epoch group-full group-not-empty instance-id-in-use invalid-request
             internal-server-error partition-not-owned too-many-groups unknown-group unknown-member unknown-topic
+            invalid-transaction-state transaction-limit-reached unstable-offsets
             """;
 
     @Test

@@ -50,6 +50,16 @@ class GroupRecordCodecTest {
     }
 
     @Test
+    void recordsOfTransactionsHaveStableBytes() throws IOException {
+        assertFormat(
+                new CoordinatorRecord.PendingOffset("g", 9, 3, PARTITION, new OffsetAndMetadata(5, "x"), 2),
+                "4a13 0809 1003 1a0b 0a0408071001 1005 1a0178 2002");
+        assertFormat(new CoordinatorRecord.PendingOffsetTombstone("g", 9, PARTITION), "520a 0809 1a06 0a0408071001");
+        assertFormat(new CoordinatorRecord.MarkerRecord("g", 9, 3), "5a04 0809 1003");
+        assertFormat(new CoordinatorRecord.MarkerTombstone("g", 0), "6000");
+    }
+
+    @Test
     void memberHasStableBytes() throws IOException {
         var subscriber = Optional.of(new MemberSettings.Subscriber("u", "h"));
         Member member = new Member(

@@ -35,4 +35,30 @@ public sealed interface CoordinatorRecord {
             implements CoordinatorRecord {}
 
     record OffsetTombstone(String group, PartitionKey partition) implements CoordinatorRecord {}
+
+    /** A record about the transactions of one producer in a group. */
+    sealed interface Transactional extends CoordinatorRecord {
+        long producerId();
+    }
+
+    /**
+     * An offset of an open transaction.
+     *
+     * @param sequence the order in which transactions wrote their offsets for this partition
+     */
+    record PendingOffset(
+            String group,
+            long producerId,
+            long transactionNumber,
+            PartitionKey partition,
+            OffsetAndMetadata offset,
+            long sequence)
+            implements Transactional {}
+
+    record PendingOffsetTombstone(String group, long producerId, PartitionKey partition) implements Transactional {}
+
+    /** The number of a producer's last marker. It discards the pending offsets up to that number. */
+    record MarkerRecord(String group, long producerId, long transactionNumber) implements Transactional {}
+
+    record MarkerTombstone(String group, long producerId) implements Transactional {}
 }

@@ -72,6 +72,12 @@ final class DecisionBuilder {
             return List.of(updated.group(), updated.partition());
         } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
             return List.of(removed.group(), removed.partition());
+        } else if (record instanceof CoordinatorRecord.PendingOffset pending) {
+            return List.of(pending.group(), pending.producerId(), pending.partition());
+        } else if (record instanceof CoordinatorRecord.PendingOffsetTombstone removed) {
+            return List.of(removed.group(), removed.producerId(), removed.partition());
+        } else if (record instanceof CoordinatorRecord.Transactional marker) {
+            return List.of(marker.group(), marker.producerId());
         } else if (record instanceof CoordinatorRecord.ClassicRecord) {
             return List.of(record.group());
         }

@@ -110,6 +110,25 @@ public sealed interface GroupCommand {
         }
     }
 
+    /**
+     * Adds offsets to an open transaction (KIP-447), either all of them or none. Returns the same replies as
+     * {@link Commit} or {@link KafkaCommit}.
+     *
+     * @param kafkaInstanceId present, possibly as an empty string, if the sender is a Kafka client
+     * @param transactionNumber the number that the transaction coordinator returned for this group
+     */
+    record TransactionalCommit(Commit commit, Optional<String> kafkaInstanceId, long producerId, long transactionNumber)
+            implements GroupCommand {
+        @Override
+        public String group() {
+            return commit.group();
+        }
+    }
+
+    /** The marker that commits or discards a transaction's offsets. Idempotent. Returns {@link GroupReply.Done}. */
+    record EndTransaction(String group, long producerId, long transactionNumber, boolean commit)
+            implements GroupCommand {}
+
     /** Deletes offsets, unless a member subscribes to the topic. Returns {@link GroupReply.OffsetsDeleted} or an error. */
     record DeleteOffsets(String group, List<PartitionKey> partitions) implements GroupCommand {}
 

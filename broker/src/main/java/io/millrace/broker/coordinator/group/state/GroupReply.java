@@ -54,8 +54,14 @@ public sealed interface GroupReply {
      * The committed offsets of a group.
      *
      * @param topicNames the topic names, by id
+     * @param unstable the partitions for which an open transaction has an offset
      */
-    record Offsets(List<OffsetEntry> offsets, SortedMap<Long, String> topicNames) implements GroupReply {}
+    record Offsets(List<OffsetEntry> offsets, SortedMap<Long, String> topicNames, List<PartitionKey> unstable)
+            implements GroupReply {
+        public Offsets(List<OffsetEntry> offsets, SortedMap<Long, String> topicNames) {
+            this(offsets, topicNames, List.of());
+        }
+    }
 
     record OffsetEntry(PartitionKey partition, OffsetAndMetadata committed) {}
 

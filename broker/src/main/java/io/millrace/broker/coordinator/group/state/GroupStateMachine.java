@@ -1,6 +1,5 @@
 package io.millrace.broker.coordinator.group.state;
 
-import io.millrace.broker.classic.ClassicError;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
@@ -22,11 +21,11 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.stream.LongStream;
+import java.util.stream.Stream;
 
 /**
- * The state machine for the groups of one coordinator. It manages offsets and the life cycle of groups, and passes
- * membership commands to {@link GroupMembership} and {@link ClassicMembership}.
+ * The state machine for the groups of one coordinator. It manages the life cycle of groups, and passes commits to
+ * {@link OffsetCommits} and membership commands to {@link GroupMembership} and {@link ClassicMembership}.
  */
 public final class GroupStateMachine implements CoordinatorStateMachine<GroupCommand, CoordinatorRecord, GroupReply> {
     /** The maximum interval between records of how long groups have been empty. */
@@ -69,6 +68,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private final GroupMembership membership;
     private final KafkaConsumerMembership kafkaConsumers;
     private final ClassicMembership classic;
+    private final TransactionalOffsets transactions;
+    private final OffsetCommits commits;
     /** For each empty group, the local time since which its emptiness has not been recorded in the log. */
     private final Map<String, Long> emptySince = new HashMap<>();
 
@@ -88,6 +89,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         this.membership = new GroupMembership(table, assignors, limits);
         this.kafkaConsumers = new KafkaConsumerMembership(table, membership);
         this.classic = new ClassicMembership(table, limits);
+        this.transactions = new TransactionalOffsets(table, nowMillis);
+        this.commits = new OffsetCommits(table, limits, classic, transactions, this::markInUse);
         this.limits = limits;
         this.emptyRecordedMillis = nowMillis;
         for (ConsumerGroup group : table.groups().values()) {
@@ -103,8 +106,11 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     @Override
     public OptionalLong nextDeadlineMillis() {
-        OptionalLong next = LongStream.concat(
-                        membership.nextDeadlineMillis().stream(), classic.nextDeadlineMillis().stream())
+        OptionalLong next = Stream.of(
+                        membership.nextDeadlineMillis(),
+                        classic.nextDeadlineMillis(),
+                        transactions.nextDeadlineMillis())
+                .flatMapToLong(OptionalLong::stream)
                 .min();
         if (emptySince.isEmpty()) {
             return next;
@@ -120,7 +126,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     @Override
     public List<CoordinatorRecord> snapshot(String group) {
-        return table.group(group).orElseThrow().records();
+        return table.records(group);
     }
 
     @Override
@@ -145,7 +151,10 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     private GroupReply reply(GroupCommand command, DecisionBuilder decision) {
-        if (table.group(command.group()).filter(ConsumerGroup::isDamaged).isPresent()
+        if (command instanceof GroupCommand.EndTransaction end) { // never rejected, so that no transaction hangs
+            transactions.end(end, decision);
+            return new GroupReply.Done();
+        } else if (table.group(command.group()).filter(ConsumerGroup::isDamaged).isPresent()
                 && !(command instanceof GroupCommand.Describe
                         || command instanceof GroupCommand.DescribeClassic
                         || command instanceof GroupCommand.Delete)) {
@@ -156,7 +165,9 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         } else if (command instanceof GroupCommand.ConsumerHeartbeat heartbeat) {
             return kafkaConsumers.heartbeat(heartbeat, decision);
         } else if (command instanceof GroupCommand.Commit commit) {
-            return commit(commit, decision);
+            return commits.commit(commit, decision);
+        } else if (command instanceof GroupCommand.TransactionalCommit commit) {
+            return commits.commit(commit, decision);
         } else if (command instanceof GroupCommand.FetchOffsets fetch) {
             return fetchOffsets(fetch);
         } else if (command instanceof GroupCommand.Leave leave) {
@@ -167,7 +178,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         } else if (command instanceof GroupCommand.Classic request) {
             return classic.handle(request, decision);
         } else if (command instanceof GroupCommand.KafkaCommit commit) {
-            return kafkaCommit(commit, decision);
+            return commits.commit(commit, decision);
         } else if (command instanceof GroupCommand.DeleteOffsets delete) {
             return deleteOffsets(delete, decision);
         } else if (command instanceof GroupCommand.DescribeClassic describe) {
@@ -188,98 +199,6 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     // Offsets.
 
-    private GroupReply commit(GroupCommand.Commit commit, DecisionBuilder decision) {
-        Optional<ConsumerGroup> group = table.group(commit.group());
-        Optional<Member> member =
-                group.flatMap(known -> known.member(commit.memberId())).filter(known -> !known.temporarilyLeft());
-        boolean fromMember = !commit.memberId().isEmpty();
-        int members = group.map(this::memberCount).orElse(0);
-        if (!fromMember && members > 0) {
-            return error(new ApiError.GroupNotEmpty(commit.group(), members));
-        } else if (fromMember && member.isEmpty()) {
-            return error(new ApiError.UnknownMember(commit.group(), commit.memberId()));
-        } else if (!limits.admits(table, commit.group())) {
-            return error(new ApiError.TooManyGroups(commit.group(), limits.groupsMax()));
-        } else if (member.filter(Member::isKafkaConsumer).isPresent()) {
-            Set<PartitionKey> partitions = new TreeSet<>();
-            commit.offsets().forEach(offset -> partitions.add(offset.partition()));
-            Optional<ApiError> stale = KafkaConsumerMembership.checkCommit(
-                    commit.group(), commit.memberId(), member.get(), commit.epoch(), partitions);
-            if (stale.isPresent()) {
-                return error(stale.get());
-            }
-        } else if (fromMember && commit.epoch() > member.get().epoch()) {
-            return error(GroupMembership.epochAheadError(commit.memberId(), commit.epoch(), member.get()));
-        } else if (fromMember && commit.epoch() < 1) {
-            return error(new ApiError.FencedMemberEpoch(
-                    commit.group(),
-                    commit.memberId(),
-                    commit.epoch(),
-                    member.get().epoch()));
-        }
-        SortedMap<PartitionKey, Long> held = member.map(Member::heldSince).orElseGet(TreeMap::new);
-        boolean mustOwn = fromMember && !member.orElseThrow().isKafkaConsumer();
-        List<GroupReply.CommitOutcome> outcomes = new ArrayList<>();
-        for (GroupCommand.PartitionOffset offset : commit.offsets()) {
-            Long since = held.get(offset.partition());
-            if (mustOwn && (since == null || since > commit.epoch())) {
-                outcomes.add(notCommitted(new ApiError.PartitionNotOwned(
-                        commit.group(),
-                        commit.memberId(),
-                        offset.topic(),
-                        offset.partition().partition())));
-            } else {
-                outcomes.add(commitIfTopicExists(commit, offset, decision));
-            }
-        }
-        return new GroupReply.OffsetsCommitted(outcomes);
-    }
-
-    private GroupReply kafkaCommit(GroupCommand.KafkaCommit request, DecisionBuilder decision) {
-        GroupCommand.Commit commit = request.commit();
-        Optional<ConsumerGroup> group = table.group(commit.group());
-        if (commit.epoch() < 0 && group.map(ConsumerGroup::isEmpty).orElse(true)) {
-            return commit(new GroupCommand.Commit(commit.group(), "", 0, commit.offsets(), true), decision);
-        } else if (group.isPresent() && !group.get().members().isEmpty()) {
-            return commit(commit, decision);
-        }
-        ClassicError error = classic.checkCommit(request, decision.nowMillis);
-        if (error != ClassicError.NONE) {
-            return ClassicMembership.status(error);
-        }
-        List<GroupReply.CommitOutcome> outcomes = new ArrayList<>();
-        commit.offsets().forEach(offset -> outcomes.add(commitIfTopicExists(commit, offset, decision)));
-        return new GroupReply.OffsetsCommitted(outcomes);
-    }
-
-    private GroupReply.CommitOutcome commitIfTopicExists(
-            GroupCommand.Commit commit, GroupCommand.PartitionOffset offset, DecisionBuilder decision) {
-        return topics.isDeleted(offset.partition())
-                ? notCommitted(new ApiError.UnknownTopic(offset.topic()))
-                : new GroupReply.CommitOutcome(Optional.of(commit(commit, offset, decision)), Optional.empty());
-    }
-
-    /** Commits one offset, and returns the offset that is committed afterwards. */
-    private long commit(GroupCommand.Commit commit, GroupCommand.PartitionOffset offset, DecisionBuilder decision) {
-        String name = commit.group();
-        Optional<OffsetAndMetadata> before = table.group(name)
-                .flatMap(group -> Optional.ofNullable(group.offsets().get(offset.partition())));
-        if (before.isPresent()
-                && !commit.allowRewind()
-                && offset.committed().offset() < before.get().offset()) {
-            return before.get().offset();
-        }
-        if (commit.memberId().isEmpty()) {
-            markInUse(name, decision);
-        }
-        if (offset.committed().offset() < 0) {
-            decision.emit(new CoordinatorRecord.OffsetTombstone(name, offset.partition()));
-        } else if (!before.equals(Optional.of(offset.committed()))) {
-            decision.emit(new CoordinatorRecord.OffsetRecord(name, offset.partition(), offset.committed()));
-        }
-        return offset.committed().offset();
-    }
-
     /** Restarts the retention period of an empty group that is still in use. */
     private void markInUse(String name, DecisionBuilder decision) {
         Optional<ConsumerGroup> group = table.group(name);
@@ -288,10 +207,6 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                     name, group.map(ConsumerGroup::epoch).orElse(0L), 0));
         }
         emptySince.put(name, decision.nowMillis);
-    }
-
-    private static GroupReply.CommitOutcome notCommitted(ApiError failure) {
-        return new GroupReply.CommitOutcome(Optional.empty(), Optional.of(failure));
     }
 
     private GroupReply fetchOffsets(GroupCommand.FetchOffsets fetch) {
@@ -313,10 +228,10 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         }
         List<GroupReply.OffsetEntry> offsets =
                 group.map(GroupStateMachine::offsetsOf).orElse(List.of());
-        return new GroupReply.Offsets(
-                offsets,
-                topics.names(
-                        offsets.stream().map(GroupReply.OffsetEntry::partition).toList()));
+        List<PartitionKey> unstable = transactions.unstable(fetch.group());
+        List<PartitionKey> named = new ArrayList<>(unstable);
+        offsets.forEach(offset -> named.add(offset.partition()));
+        return new GroupReply.Offsets(offsets, topics.names(named), unstable);
     }
 
     private static List<GroupReply.OffsetEntry> offsetsOf(ConsumerGroup group) {
@@ -346,7 +261,10 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                     .filter(topic -> subscribed.contains(topic.name()))
                     .isPresent()) {
                 kept.add(partition);
-            } else if (group.offsets().containsKey(partition)) {
+                continue;
+            }
+            transactions.discard(group.name(), partition, pending -> true, decision);
+            if (group.offsets().containsKey(partition)) {
                 decision.emit(new CoordinatorRecord.OffsetTombstone(group.name(), partition));
             }
         }
@@ -402,9 +320,17 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         int members = memberCount(group.get());
         if (members > 0) {
             return error(new ApiError.GroupNotEmpty(delete.group(), members));
+        } else if (group.get().isDamaged()) { // the lost record may have been a marker
+            transactions.discard(pending -> pending.group().equals(delete.group()), decision);
+        } else if (hasPendingOffsets(delete.group())) {
+            return error(new ApiError.UnstableOffsets(delete.group()));
         }
         deleteGroup(delete.group(), decision);
         return new GroupReply.Done();
+    }
+
+    private boolean hasPendingOffsets(String group) {
+        return table.transactions(group).pendingCount() > 0;
     }
 
     private void deleteGroup(String group, DecisionBuilder decision) {
@@ -433,6 +359,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 }
             }
         }
+        commits.topicsChanged(now, decision);
         membership.topicsChanged(now, decision);
         return finish(decision);
     }
@@ -443,6 +370,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         DecisionBuilder decision = new DecisionBuilder(table, nowMillis);
         membership.expire(decision);
         classic.expire(decision);
+        transactions.expire(decision);
         if (nowMillis >= emptyRecordedMillis + limits.emptyRecordIntervalMillis()) {
             recordEmptyGroups(decision);
         }
@@ -457,7 +385,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         emptyRecordedMillis = decision.nowMillis;
         for (Map.Entry<String, Long> since : List.copyOf(emptySince.entrySet())) {
             ConsumerGroup group = table.group(since.getKey()).orElseThrow();
-            long empty = group.emptyMillis() + decision.nowMillis - since.getValue();
+            long empty =
+                    hasPendingOffsets(group.name()) ? 0 : group.emptyMillis() + decision.nowMillis - since.getValue();
             if (empty >= limits.offsetsRetentionMillis()) {
                 deleteGroup(group.name(), decision);
             } else {

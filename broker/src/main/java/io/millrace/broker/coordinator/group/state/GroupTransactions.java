@@ -1,0 +1,85 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.coordinator.group.state.CoordinatorRecord.PendingOffset;
+import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** The pending offsets and last markers of one group, by producer id, built from its coordinator records. */
+final class GroupTransactions {
+    static final GroupTransactions NONE = new GroupTransactions("");
+
+    private final String group;
+    private final SortedMap<Long, SortedMap<PartitionKey, PendingOffset>> pending = new TreeMap<>();
+    private final SortedMap<Long, Long> lastMarkers = new TreeMap<>();
+
+    GroupTransactions(String group) {
+        this.group = group;
+    }
+
+    /** Applies a record. This is the only method that changes the state. */
+    void apply(CoordinatorRecord.Transactional record) {
+        long producerId = record.producerId();
+        SortedMap<PartitionKey, PendingOffset> offsets = pending.computeIfAbsent(producerId, id -> new TreeMap<>());
+        if (record instanceof PendingOffset added) {
+            offsets.put(added.partition(), added);
+        } else if (record instanceof CoordinatorRecord.PendingOffsetTombstone removed) {
+            offsets.remove(removed.partition());
+        } else if (record instanceof CoordinatorRecord.MarkerRecord marker) {
+            lastMarkers.put(producerId, marker.transactionNumber());
+            offsets.values().removeIf(offset -> offset.transactionNumber() <= marker.transactionNumber());
+        } else {
+            lastMarkers.remove(producerId);
+        }
+        if (offsets.isEmpty()) {
+            pending.remove(producerId);
+        }
+    }
+
+    List<CoordinatorRecord> records() {
+        List<CoordinatorRecord> records = new ArrayList<>(markers());
+        records.addAll(pending());
+        return records;
+    }
+
+    boolean isEmpty() {
+        return pending.isEmpty() && lastMarkers.isEmpty();
+    }
+
+    /** Returns the number of the producer's last marker, or 0 if there is none. */
+    long lastMarker(long producerId) {
+        return lastMarkers.getOrDefault(producerId, 0L);
+    }
+
+    List<CoordinatorRecord.MarkerRecord> markers() {
+        return lastMarkers.entrySet().stream()
+                .map(last -> new CoordinatorRecord.MarkerRecord(group, last.getKey(), last.getValue()))
+                .toList();
+    }
+
+    int pendingCount() {
+        return pending.values().stream().mapToInt(Map::size).sum();
+    }
+
+    List<PendingOffset> pending() {
+        return pending.values().stream()
+                .flatMap(offsets -> offsets.values().stream())
+                .toList();
+    }
+
+    List<PendingOffset> pendingOf(long producerId) {
+        return List.copyOf(
+                pending.getOrDefault(producerId, Collections.emptySortedMap()).values());
+    }
+
+    List<PendingOffset> pendingFor(PartitionKey partition) {
+        return pending.values().stream()
+                .flatMap(offsets -> Stream.ofNullable(offsets.get(partition)))
+                .toList();
+    }
+}
