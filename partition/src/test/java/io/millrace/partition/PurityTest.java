@@ -1,5 +1,6 @@
 package io.millrace.partition;
 
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.equivalentTo;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
@@ -11,6 +12,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.millrace.protocol.record.TransactionMarker;
 
 /** The dependency rules of this module. */
 @AnalyzeClasses(packages = "io.millrace.partition", importOptions = ImportOption.DoNotIncludeTests.class)
@@ -37,8 +39,10 @@ class PurityTest {
 
     /** Pure packages use no actors, threads, clocks or I/O, so that a simulation can replay them from a seed. */
     @ArchTest
-    static final ArchRule purePackagesDependOnlyOnPlainJava =
-            classes().that(PURE).should().onlyDependOnClassesThat(PURE.or(PLAIN_JAVA));
+    static final ArchRule purePackagesDependOnlyOnPlainJava = classes()
+            .that(PURE)
+            .should()
+            .onlyDependOnClassesThat(PURE.or(PLAIN_JAVA).or(equivalentTo(TransactionMarker.class)));
 
     /** The metadata quorum runs on the same Raft packages. */
     @ArchTest

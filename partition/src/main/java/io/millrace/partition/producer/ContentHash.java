@@ -4,4 +4,7 @@ package io.millrace.partition.producer;
  * A hash of a record's key and value. It has 128 bits of a cryptographic hash, so that collisions can neither occur by
  * accident nor be constructed.
  */
-public record ContentHash(long high, long low) {}
+public record ContentHash(long high, long low) {
+    /** The placeholder for a record that is not deduplicated. It matches no record. */
+    public static final ContentHash NONE = new ContentHash(-1, -1);
+}

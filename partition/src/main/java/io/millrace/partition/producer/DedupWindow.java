@@ -25,7 +25,7 @@ import java.util.OptionalLong;
  */
 final class DedupWindow {
     /** A placeholder that is in no chain and so never matches. */
-    private static final ContentHash UNKNOWN = new ContentHash(-1, -1);
+    private static final ContentHash UNKNOWN = ContentHash.NONE;
 
     private static final int CAPACITY_MIN = 16;
     /** The null link. Links are slot numbers plus one. */

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The deduplication state of a partition: each producer's latest batches and, with content deduplication, the hashes of
  * recent records. It is a deterministic function of the log. See {@link ProducerTable} and {@link DedupWindow}.
- * It also carries the {@link LogStartOffset}, which is replayed and snapshotted in the same way.
+ * It also carries the {@link TransactionIndex} and the {@link LogStartOffset}, which are replayed
+ * and snapshotted in the same way.
  *
  * <p>Content deduplication can be switched on or off at any time, and replicas may briefly disagree about it. The log
  * itself therefore shows which records were deduplicated. Records with a digest are applied from that digest, but only
@@ -29,11 +30,23 @@ public final class ProducerState {
          *
          * @param term the term of the leader that created the entry
          * @param batches the batches of idempotent producers
+         * @param transactions the updates of transactional and control batches
          */
-        record Records(long index, long term, long baseOffset, int count, List<Digest.SequencedBatch> batches)
+        record Records(
+                long index,
+                long term,
+                long baseOffset,
+                int count,
+                List<Digest.SequencedBatch> batches,
+                List<TransactionUpdate> transactions)
                 implements LogUpdate {
             public Records {
                 batches = List.copyOf(batches);
+                transactions = List.copyOf(transactions);
+            }
+
+            public Records(long index, long term, long baseOffset, int count, List<Digest.SequencedBatch> batches) {
+                this(index, term, baseOffset, count, batches, List.of());
             }
         }
 
@@ -69,11 +82,15 @@ public final class ProducerState {
     /** The first byte of a state that begins with a log start offset. */
     private static final byte LOG_START_MARKER = 17;
 
+    /** The first byte of the transaction index. */
+    private static final byte TRANSACTIONS_MARKER = 18;
+
     private static final int LOG_START_BYTES = 1 + Long.BYTES;
 
     private final LogStartOffset logStart = new LogStartOffset();
     private final TransactionIndex transactions = new TransactionIndex();
     private final ProducerTable producers;
+    private final TransactionRules rules;
     /** Null unless content deduplication is on. */
     private final @Nullable DedupWindow window;
     /** Digests whose records are not in the log yet or may still be truncated. */
@@ -92,6 +109,8 @@ public final class ProducerState {
     private ProducerState(ProducerTable producers, @Nullable DedupWindow window) {
         this.producers = producers;
         this.window = window;
+        this.rules = new TransactionRules(transactions, producers);
+        producers.retainWhile(producerId -> transactions.appendedOf(producerId).isOpen());
     }
 
     // Leader decisions
@@ -107,7 +126,7 @@ public final class ProducerState {
      */
     public WriteVerdict propose(
             Optional<ProducerBatch> batch, int recordCount, List<ContentHash> hashes, long nextOffset, long nowMillis) {
-        SequenceVerdict sequence = batch.map(producers::checkSequence).orElse(SequenceVerdict.Accepted.ACCEPTED);
+        SequenceVerdict sequence = batch.map(rules::checkNonTransactional).orElse(SequenceVerdict.Accepted.ACCEPTED);
         if (sequence instanceof SequenceVerdict.Duplicate original) {
             return resolveRetry(original, recordCount, hashes);
         } else if (sequence != SequenceVerdict.Accepted.ACCEPTED) {
@@ -119,6 +138,21 @@ public final class ProducerState {
         return batch.isEmpty() && duplicates.size() == recordCount
                 ? new WriteVerdict.AlreadyWritten(-1, false, duplicates)
                 : new WriteVerdict.Append(duplicates.size() == recordCount ? -1 : nextOffset, duplicates);
+    }
+
+    /**
+     * Like {@link #propose}, for the records of a transaction or for its marker. These are never deduplicated by
+     * content, because an aborted record must not suppress its retry.
+     *
+     * @param update the request, with the offsets that it would get
+     * @param transactionNumber the coordinator's number for a write; a marker contains its own
+     * @param batch the batch header, if the batch has sequence numbers
+     */
+    public WriteVerdict proposeTransactional(
+            TransactionUpdate update, long transactionNumber, Optional<ProducerBatch> batch) {
+        return update instanceof TransactionUpdate.End end
+                ? rules.proposeMarker(end.marker(), end.lastOffset())
+                : rules.proposeWrite((TransactionUpdate.Write) update, transactionNumber, batch);
     }
 
     private static List<DuplicateRecord> proposeNew(
@@ -166,6 +200,7 @@ public final class ProducerState {
     /** Discards proposed writes that did not reach the log and never will. */
     public void abandonProposed() {
         producers.abandonProposed();
+        transactions.abandonProposed();
         if (window != null) {
             window.abandonProposed();
         }
@@ -185,12 +220,14 @@ public final class ProducerState {
             }
         } else if (update instanceof LogUpdate.TimeUpdate timeUpdate) {
             producers.onLogTime(timeUpdate.index(), timeUpdate.time());
+            transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
         } else if (update instanceof LogUpdate.LogStartUpdate start) {
             logStart.onAppended(start.index(), start.offset());
         }
     }
 
     private void onAppended(LogUpdate.Records records) {
+        records.transactions().forEach(update -> transactions.onAppended(records.index(), update));
         PendingDigest last = digests.peekLast();
         if (last != null && last.awaitsRecords() && last.digestUpdate().describes(records)) {
             digests.removeLast();
@@ -221,6 +258,7 @@ public final class ProducerState {
     public void onTruncated(long fromIndex) {
         logStart.onTruncated(fromIndex);
         producers.onTruncated(fromIndex);
+        transactions.onTruncated(fromIndex);
         if (window != null) {
             window.onTruncated(fromIndex);
         }
@@ -237,6 +275,8 @@ public final class ProducerState {
         committed = Math.max(committed, index);
         logStart.onCommitted(index);
         producers.onCommitted(index);
+        transactions.onCommitted(index);
+        transactions.removeAbortedBefore(logStartOffset());
         if (window != null) {
             window.onCommitted(index);
         }
@@ -263,6 +303,11 @@ public final class ProducerState {
         return transactions;
     }
 
+    /** Returns the committed state of all producers, ordered by id. */
+    public List<ProducerDescription> describeProducers() {
+        return transactions.describe(producers.committedCopy().entries());
+    }
+
     /** Returns the committed log start offset. */
     public long logStartOffset() {
         return logStart.committed();
@@ -271,6 +316,7 @@ public final class ProducerState {
     /** Raises the log start offset to one that is known to be committed. */
     public void advanceLogStartOffset(long offset) {
         logStart.advanceTo(offset);
+        transactions.removeAbortedBefore(logStartOffset());
     }
 
     // Serialization
@@ -294,6 +340,7 @@ public final class ProducerState {
         ProducerState copy =
                 new ProducerState(producers.committedCopy(), window == null ? null : window.committedCopy());
         copy.committed = committed;
+        copy.transactions.copyCommitted(transactions);
         copy.advanceLogStartOffset(logStartOffset());
         copy.missingHashes = missingHashes;
         for (PendingDigest pending : digests) {
@@ -315,16 +362,22 @@ public final class ProducerState {
      * size, 4; 0 if there is none │ term, 8 │ {@link Digest} whose records are not in the log yet
      * </pre>
      *
-     * <p>A log start offset other than 0 precedes either form: {@code marker, 1 byte: 17 │ offset, 8}.
+     * <p>A {@link TransactionIndex} that is not empty precedes either form, after the marker 18. A log start offset other
+     * than 0 comes first: {@code marker, 1 byte: 17 │ offset, 8}.
      */
     public byte[] toBytes() {
         byte[] producerBytes = producerBytes();
-        if (logStartOffset() == 0) {
-            return producerBytes;
+        int logStartBytes = logStartOffset() == 0 ? 0 : LOG_START_BYTES;
+        int transactionBytes = transactions.isEmpty() ? 0 : 1 + transactions.sizeInBytes();
+        ByteWriter to = new ByteWriter(logStartBytes + transactionBytes + producerBytes.length);
+        if (logStartBytes > 0) {
+            to.put(LOG_START_MARKER, 1);
+            to.put(logStartOffset(), Long.BYTES);
         }
-        ByteWriter to = new ByteWriter(LOG_START_BYTES + producerBytes.length);
-        to.put(LOG_START_MARKER, 1);
-        to.put(logStartOffset(), Long.BYTES);
+        if (transactionBytes > 0) {
+            to.put(TRANSACTIONS_MARKER, 1);
+            transactions.writeTo(to);
+        }
         to.put(producerBytes);
         return to.bytes();
     }
@@ -368,8 +421,17 @@ public final class ProducerState {
      */
     public static ProducerState fromBytes(byte[] bytes, Optional<DedupBounds> bounds) {
         long logStartOffset = logStartOffsetIn(bytes, 0, bytes.length);
-        ProducerState state = fromProducerBytes(
-                logStartOffset == 0 ? bytes : Arrays.copyOfRange(bytes, LOG_START_BYTES, bytes.length), bounds);
+        int position = logStartOffset == 0 ? 0 : LOG_START_BYTES;
+        TransactionIndex stored = new TransactionIndex();
+        if (position < bytes.length && bytes[position] == TRANSACTIONS_MARKER) {
+            ByteReader from = new ByteReader("transaction index", bytes);
+            from.bytes(position + 1);
+            stored.readFrom(from);
+            position += 1 + stored.sizeInBytes();
+        }
+        ProducerState state = fromProducerBytes(Arrays.copyOfRange(bytes, position, bytes.length), bounds);
+        stored.restoreTime(state.timeMillis());
+        state.transactions.copyCommitted(stored);
         state.advanceLogStartOffset(logStartOffset);
         return state;
     }

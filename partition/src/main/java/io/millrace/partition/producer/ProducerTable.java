@@ -5,7 +5,9 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The number of producers is limited. When the limit is exceeded, the producer that wrote least recently is evicted,
  * and its next batch comes from an unknown producer. Idle producers also expire, based on the {@link LogTime} entries
- * in the log.
+ * in the log. A producer with an open transaction is neither evicted nor expired.
  */
 public final class ProducerTable {
     /** Must be the same on all replicas. A producer takes less than 1 KiB. */
@@ -58,6 +60,8 @@ public final class ProducerTable {
     /** The future state of producers with batches that are proposed but not yet appended. */
     private final Map<Long, ProducerStateEntry> proposed = new HashMap<>();
 
+    private LongPredicate inTransaction = producerId -> false;
+
     public ProducerTable() {
         this(PRODUCERS_MAX);
     }
@@ -67,6 +71,24 @@ public final class ProducerTable {
             throw new IllegalArgumentException("producersMax must be at least 1: " + producersMax);
         }
         this.producersMax = producersMax;
+    }
+
+    /** Sets the test for whether a producer has an open transaction as of the appended entries. */
+    void retainWhile(LongPredicate inTransaction) {
+        this.inTransaction = inTransaction;
+    }
+
+    /** Returns the next sequence number in a producer's latest epoch, including proposed batches. */
+    int expectedSequence(long producerId) {
+        ProducerStateEntry tracked = latestOf(producerId);
+        return tracked == null ? 0 : tracked.expectedSequence();
+    }
+
+    /** Returns the state of all producers, ordered by id. */
+    SortedMap<Long, ProducerStateEntry> entries() {
+        SortedMap<Long, ProducerStateEntry> entries = new TreeMap<>();
+        producers.forEach((id, tracked) -> entries.put(id, tracked.state()));
+        return entries;
     }
 
     /** Checks a batch that follows everything appended and proposed so far. */
@@ -116,7 +138,7 @@ public final class ProducerTable {
         undos.add(new Undo(index, id, before));
         set(id, new TrackedProducer(nextOrdinal++, after));
         if (producers.size() > producersMax) {
-            evictOldest(index);
+            evictOldest(index, nextOrdinal, 1);
         }
         ProducerStateEntry proposedState = proposed.get(id);
         if (proposedState != null
@@ -126,10 +148,19 @@ public final class ProducerTable {
         }
     }
 
-    private void evictOldest(long index) {
-        long evicted = byOrdinal.firstEntry().getValue();
-        undos.add(new Undo(index, evicted, producers.get(evicted)));
-        set(evicted, null);
+    /** Evicts up to {@code limit} producers that last wrote before this ordinal and have no open transaction. */
+    private void evictOldest(long index, long beforeOrdinal, int limit) {
+        int evicted = 0;
+        for (var oldest = byOrdinal.firstEntry();
+                oldest != null && oldest.getKey() < beforeOrdinal && evicted < limit;
+                oldest = byOrdinal.higherEntry(oldest.getKey())) {
+            long id = oldest.getValue();
+            if (!inTransaction.test(id)) {
+                undos.add(new Undo(index, id, producers.get(id)));
+                set(id, null);
+                evicted++;
+            }
+        }
     }
 
     /**
@@ -145,10 +176,8 @@ public final class ProducerTable {
         }
         marks = List.copyOf(after);
         Mark first = marks.get(0);
-        while (first.millis() <= time.expireBefore()
-                && !byOrdinal.isEmpty()
-                && byOrdinal.firstKey() < first.ordinal()) {
-            evictOldest(index);
+        if (first.millis() <= time.expireBefore()) {
+            evictOldest(index, first.ordinal(), Integer.MAX_VALUE);
         }
     }
 

@@ -1,6 +1,5 @@
 package io.millrace.partition.producer;
 
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -30,7 +29,7 @@ public final class TransactionIndex {
     static final int IDLE_MAX = 2 * ProducerTable.PRODUCERS_MAX;
 
     /** How long a producer is kept after it has expired from the producer table, in addition to a second period. */
-    private static final long EXPIRY_MARGIN_MILLIS = Duration.ofDays(1).toMillis();
+    private static final long EXPIRY_MARGIN_MILLIS = 24 * 60 * 60 * 1000L;
 
     /** An uncommitted entry's effect. Exactly one of the two values is present. */
     private record Pending(long index, @Nullable TransactionUpdate update, @Nullable LogTime time) {}
@@ -75,8 +74,22 @@ public final class TransactionIndex {
         return aborts.overlapping(fromOffset, toOffset);
     }
 
-    Map<Long, TransactionalProducer> committedProducers() {
-        return committed;
+    /** Combines the committed state with the sequence numbers of a committed producer table. */
+    List<ProducerDescription> describe(Map<Long, ProducerStateEntry> sequences) {
+        Map<Long, ProducerDescription> all = new TreeMap<>();
+        sequences.forEach((id, entry) -> all.put(
+                id,
+                new ProducerDescription(id, entry.epoch(), ProducerBatch.plus(entry.expectedSequence(), -1), -1, -1)));
+        committed.forEach((id, state) -> {
+            ProducerDescription sequenced = all.get(id);
+            if (sequenced == null || sequenced.epoch() <= state.epoch()) {
+                int lastSequence =
+                        sequenced != null && sequenced.epoch() == state.epoch() ? sequenced.lastSequence() : -1;
+                long lastOffset = state.isOpen() ? state.lastOffset() : -1;
+                all.put(id, new ProducerDescription(id, state.epoch(), lastSequence, state.firstOffset(), lastOffset));
+            }
+        });
+        return List.copyOf(all.values());
     }
 
     // Leader decisions
@@ -208,12 +221,13 @@ public final class TransactionIndex {
         timeMillis = from.timeMillis;
     }
 
-    /** Sets the log time of an index that was not serialized because it was empty. */
+    /** Sets the log time after deserialization. */
     void restoreTime(long millis) {
         timeMillis = Math.max(timeMillis, millis);
     }
 
-    int sizeInBytes() {
+    /** Returns the serialized size. */
+    public int sizeInBytes() {
         return 4 + committed.size() * (8 + TransactionalProducer.BYTES) + aborts.sizeInBytes();
     }
 

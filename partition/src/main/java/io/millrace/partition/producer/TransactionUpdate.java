@@ -1,6 +1,5 @@
 package io.millrace.partition.producer;
 
-import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.TransactionMarker;
 
 /** The effect of a transactional batch or a control batch on the {@link TransactionIndex}. */
@@ -25,12 +24,5 @@ public sealed interface TransactionUpdate {
         public short epoch() {
             return marker.epoch();
         }
-    }
-
-    /** Returns the update of a transactional or control batch that has this many records from this offset on. */
-    static TransactionUpdate of(RecordBatch batch, long baseOffset, int recordCount) {
-        return batch.isControl()
-                ? new End(TransactionMarker.of(batch), baseOffset)
-                : new Write(batch.producerId(), batch.producerEpoch(), baseOffset, baseOffset + recordCount - 1);
     }
 }

@@ -204,6 +204,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(ReplicaMessage.PeerMessage.class, handle(this::onPeerMessage))
                 .onMessage(Produce.class, handle(writes::write))
                 .onMessage(PartitionCommand.ProduceInTerm.class, handle(writes::write))
+                .onMessage(PartitionCommand.DescribeProducers.class, handle(writes::describeProducers))
                 .onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
                 .onMessage(PartitionCommand.DeleteRecordsBefore.class, handle(retention::truncateBefore))
                 .onMessage(PartitionCommand.DeleteRecords.class, handle(retention::deleteRecords))

@@ -5,10 +5,14 @@ import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
+import io.millrace.protocol.record.RecordBatch;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -59,25 +63,39 @@ public final class WriteAdmission {
 
     WriteVerdict decide(Produce request, long nextOffset) {
         Optional<ProducerBatch> batch = ProducerBatches.of(request.batches());
-        numbered |= batch.isPresent();
-        if (!byContent) {
-            return producerState.get().propose(batch, request.recordCount(), List.of(), nextOffset, 0);
-        }
-        if (!digestStarted) {
+        RecordBatch first = ProducerBatches.first(request.batches());
+        numbered |= first.hasProducer();
+        if (byContent && !digestStarted) {
             millis = wallClockMillis.getAsLong();
             baseOffset = nextOffset;
         }
-        List<ContentHash> contents = ContentHashes.read(
-                ContentHashes.matchesRecordCount(request.hashes(), request.recordCount())
-                        ? request.hashes()
-                        // the broker that received the request computed no hashes
-                        : ContentHashes.of(request.batches(), Integer.MAX_VALUE));
-        WriteVerdict verdict = producerState.get().propose(batch, request.recordCount(), contents, nextOffset, millis);
-        if (verdict instanceof WriteVerdict.Append append) {
+        List<ContentHash> contents;
+        WriteVerdict verdict;
+        if (ProducerBatches.isInTransaction(first)) {
+            contents = Collections.nCopies(request.recordCount(), ContentHash.NONE);
+            TransactionUpdate update = ProducerBatches.updateOf(first, nextOffset, request.recordCount());
+            verdict = producerState.get().proposeTransactional(update, request.transactionNumber(), batch);
+        } else {
+            contents = byContent ? hashesOf(request) : List.of();
+            verdict = producerState.get().propose(batch, request.recordCount(), contents, nextOffset, millis);
+        }
+        if (byContent && verdict instanceof WriteVerdict.Append append) {
             digestStarted = true;
             addToDigest(batch, contents, append.duplicates(), nextOffset);
         }
         return verdict;
+    }
+
+    private static List<ContentHash> hashesOf(Produce request) {
+        return ContentHashes.read(
+                ContentHashes.matchesRecordCount(request.hashes(), request.recordCount())
+                        ? request.hashes()
+                        // the broker that received the request computed no hashes
+                        : ContentHashes.of(request.batches(), Integer.MAX_VALUE));
+    }
+
+    List<ProducerDescription> describeProducers() {
+        return producerState.get().describeProducers();
     }
 
     private void addToDigest(

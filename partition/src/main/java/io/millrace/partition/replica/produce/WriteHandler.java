@@ -123,10 +123,10 @@ public final class WriteHandler {
             produce.replyTo().tell(new PartitionReply.ReplicaFailed(produce.requestId(), problem));
         } else if (!replica.isServing()) {
             respondNotLeader(produce);
-        } else if (!disk.space().leadersAcceptRecords()) {
+        } else if (!disk.space().leadersAcceptRecords() && !isMarker(produce)) {
             produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
             raft.tell(RaftCommand.YieldLeadership.INSTANCE);
-        } else if (inSync < replica.minInSync()) {
+        } else if (inSync < replica.minInSync() && !isMarker(produce)) {
             produce.replyTo()
                     .tell(new PartitionReply.NotEnoughReplicas(produce.requestId(), inSync, replica.minInSync()));
         } else if (!proposals.offer(produce)) {
@@ -137,6 +137,23 @@ public final class WriteHandler {
             propose();
         }
         reportQueuedBytes();
+    }
+
+    /** Markers are exempt from the disk reserve and the in-sync minimum, because they unblock readers and retention. */
+    private static boolean isMarker(Produce produce) {
+        return ProducerBatches.first(produce.batches()).isControl();
+    }
+
+    public void describeProducers(PartitionCommand.DescribeProducers request) {
+        String problem = replica.problem();
+        long id = request.requestId();
+        if (problem != null) {
+            request.replyTo().tell(new PartitionReply.ReplicaFailed(id, problem));
+        } else if (!replica.isServing()) {
+            request.replyTo().tell(new PartitionReply.NotLeader(id, replica.leader()));
+        } else {
+            request.replyTo().tell(new PartitionReply.Producers(id, admission.describeProducers()));
+        }
     }
 
     public void write(PartitionCommand.ProduceInTerm message) {
@@ -226,7 +243,7 @@ public final class WriteHandler {
 
         @Override
         public void onRejected(Produce request, SequenceVerdict reason) {
-            ProducerBatch batch = ProducerBatches.of(request.batches()).orElseThrow();
+            ProducerBatch batch = ProducerBatches.describe(ProducerBatches.first(request.batches()));
             request.replyTo().tell(new PartitionReply.SequenceRejected(request.requestId(), batch, reason));
         }
     }

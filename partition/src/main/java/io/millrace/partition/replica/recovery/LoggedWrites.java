@@ -3,6 +3,7 @@ package io.millrace.partition.replica.recovery;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
+import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
@@ -41,6 +42,7 @@ final class LoggedWrites {
 
     private static LogUpdate.Records records(Entry entry) {
         List<Digest.SequencedBatch> sequenced = new ArrayList<>(0);
+        List<TransactionUpdate> transactions = new ArrayList<>(0);
         Payload batches = entry.payload();
         long baseOffset = -1;
         int count = 0;
@@ -48,10 +50,13 @@ final class LoggedWrites {
                 RecordBatches.iterate(Bytes.wrap(batches.array(), batches.arrayOffset(), batches.sizeBytes()))) {
             baseOffset = baseOffset < 0 ? batch.baseOffset() : baseOffset;
             count += batch.recordCount();
-            if (batch.hasProducer()) {
+            if (ProducerBatches.isInTransaction(batch)) {
+                transactions.add(ProducerBatches.updateOf(batch, batch.baseOffset(), batch.recordCount()));
+            }
+            if (ProducerBatches.isSequenced(batch)) {
                 sequenced.add(new Digest.SequencedBatch(ProducerBatches.describe(batch), batch.baseOffset(), 0));
             }
         }
-        return new LogUpdate.Records(entry.index(), entry.term(), baseOffset, count, sequenced);
+        return new LogUpdate.Records(entry.index(), entry.term(), baseOffset, count, sequenced, transactions);
     }
 }

@@ -289,10 +289,13 @@ public final class ProducerStateManager {
                 DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
     }
 
-    /** Scales the interval with the deduplication window, so that snapshots stay a small share of all writes. */
+    /** Scales the interval with the size of the state, so that snapshots stay a small share of all writes. */
     private long snapshotIntervalBytes() {
+        ProducerState loaded = state().loadedState();
         return Math.max(
-                snapshotBytes, WINDOW_SIZE_FACTOR * state().loadedState().windowBytes());
+                snapshotBytes,
+                WINDOW_SIZE_FACTOR
+                        * (loaded.windowBytes() + loaded.transactions().sizeInBytes()));
     }
 
     private void onSaved(Saved saved) {

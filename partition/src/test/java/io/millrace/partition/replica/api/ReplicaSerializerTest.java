@@ -11,6 +11,7 @@ import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.message.Message;
@@ -115,6 +116,12 @@ class ReplicaSerializerTest {
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, false), replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, true, true), replies.getRef()),
+                new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 9, replies.getRef()),
+                new PartitionCommand.DescribeProducers(1, replies.getRef()),
+                new PartitionReply.Producers(1, List.of(new ProducerDescription(2, (short) 3, 4, 5, 6))),
+                rejected(SequenceVerdict.TransactionEnded.TRANSACTION_ENDED),
+                rejected(new SequenceVerdict.TooManyTransactions(true, 8)),
+                rejected(new SequenceVerdict.TooManyTransactions(false, 8)),
                 new PartitionCommand.CancelFetch(2, replies.getRef()),
                 new PartitionCommand.GetOffsets(3, replies.getRef()),
                 new PartitionCommand.GetOffsets(3, OptionalLong.of(7), new ReadMode(false, true), replies.getRef()),

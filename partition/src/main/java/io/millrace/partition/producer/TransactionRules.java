@@ -1,0 +1,80 @@
+package io.millrace.partition.producer;
+
+import static io.millrace.partition.producer.SequenceVerdict.Accepted.ACCEPTED;
+import static io.millrace.partition.producer.SequenceVerdict.TransactionEnded.TRANSACTION_ENDED;
+
+import io.millrace.protocol.record.TransactionMarker;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A leader's rules for transactional writes and markers.
+ *
+ * <p>The coordinator numbers the transactions of a producer, and starts the next one only after all markers of the
+ * previous one are committed. A partition accepts a write or a marker only if its number is higher than that of the
+ * producer's last marker. A write therefore lands before its marker or is rejected, and a late marker ends nothing.
+ */
+final class TransactionRules {
+    private final TransactionIndex transactions;
+    private final ProducerTable producers;
+
+    TransactionRules(TransactionIndex transactions, ProducerTable producers) {
+        this.transactions = transactions;
+        this.producers = producers;
+    }
+
+    /** Checks a batch of an idempotent producer that is not part of a transaction. */
+    SequenceVerdict checkNonTransactional(ProducerBatch batch) {
+        TransactionalProducer state = transactions.latestOf(batch.producerId());
+        if (batch.epoch() < state.epoch()) {
+            return new SequenceVerdict.Fenced(state.epoch());
+        }
+        return state.isOpen() ? TRANSACTION_ENDED : producers.checkSequence(batch);
+    }
+
+    WriteVerdict proposeWrite(TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch) {
+        SequenceVerdict verdict = checkWrite(write, number, batch);
+        if (verdict instanceof SequenceVerdict.Duplicate original) {
+            return new WriteVerdict.AlreadyWritten(original.baseOffset(), true, List.of());
+        } else if (verdict != ACCEPTED) {
+            return new WriteVerdict.Rejected(verdict);
+        }
+        batch.ifPresent(sequenced -> producers.propose(sequenced, write.firstOffset(), 0));
+        transactions.propose(write);
+        return new WriteVerdict.Append(write.firstOffset(), List.of());
+    }
+
+    private SequenceVerdict checkWrite(TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch) {
+        TransactionalProducer state = transactions.latestOf(write.producerId());
+        if (write.epoch() < state.epoch()) {
+            return new SequenceVerdict.Fenced(state.epoch());
+        } else if (number <= state.endedNumber() || (state.isOpen() && write.epoch() > state.epoch())) {
+            return TRANSACTION_ENDED;
+        }
+        SequenceVerdict verdict = batch.map(producers::checkSequence).orElse(ACCEPTED);
+        // Kafka's client may reuse a sequence number after an abort. Acknowledging that batch as a duplicate would lose
+        // it, so only a batch that is known to be in the open transaction counts as one.
+        if (verdict instanceof SequenceVerdict.DuplicateTooOld
+                || (verdict instanceof SequenceVerdict.Duplicate original
+                        && !(state.isOpen() && original.baseOffset() >= state.firstOffset()))) {
+            return new SequenceVerdict.OutOfOrder(producers.expectedSequence(write.producerId()));
+        }
+        return verdict == ACCEPTED && !state.isOpen()
+                ? transactions.checkCapacity().orElse(ACCEPTED)
+                : verdict;
+    }
+
+    /** A marker is appended even if the producer has no records here, because one may still be in flight. */
+    WriteVerdict proposeMarker(TransactionMarker marker, long offset) {
+        TransactionalProducer state = transactions.latestOf(marker.producerId());
+        if (marker.isResolution()) {
+            if (!state.isOpen() || !marker.resolves(state.lastOffset())) {
+                return new WriteVerdict.Rejected(TRANSACTION_ENDED);
+            }
+        } else if (marker.transactionNumber() <= state.endedNumber()) {
+            return new WriteVerdict.AlreadyWritten(state.markerOffset(), true, List.of());
+        }
+        transactions.propose(new TransactionUpdate.End(marker, offset));
+        return new WriteVerdict.Append(offset, List.of());
+    }
+}
