@@ -70,6 +70,11 @@ public final class ProducerStateLoader {
         return state.logStartOffset();
     }
 
+    /** Returns the transactions of the committed entries, or empty until {@link #hasAllCommitted()}. */
+    public Optional<TransactionIndex> transactions() {
+        return hasAllCommitted() ? Optional.of(state.transactions()) : Optional.empty();
+    }
+
     /** @throws IllegalStateException unless {@link #isLoaded()} */
     public ProducerState loadedState() {
         if (!loaded) {

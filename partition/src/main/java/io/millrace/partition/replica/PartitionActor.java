@@ -138,13 +138,13 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         this.defaultSegmentBytes = context.log().segmentBytes();
         AtomicLong logStartOffset = new AtomicLong();
         this.raft = spawnRaftMember(actor, spec, context, logStartOffset);
-        this.state = new ReplicaState(spec, raft, eventQueue::isPaused, logStartOffset);
 
         Executor logDispatcher =
                 actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
         this.producerState = new ProducerStateManager(
                 actor, spec.id(), spec.dedup(), disk, logDispatcher, snapshotIntervalBytes, new ProducerStateOwner());
+        this.state = new ReplicaState(spec, raft, eventQueue::isPaused, producerState::transactions, logStartOffset);
         WriteAdmission admission = new WriteAdmission(
                 spec.dedup().isPresent(),
                 () -> latestSettings.get().producerExpiryMillis(),

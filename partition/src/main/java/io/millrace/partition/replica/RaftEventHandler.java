@@ -105,6 +105,7 @@ final class RaftEventHandler {
     void onProducerStateAdvanced() {
         retention.onCommitted();
         serveIfReady();
+        reads.onCommitted(); // the last stable offset may have advanced
     }
 
     // ------------------------------------------------------------------------------------------------------------- log

@@ -1,6 +1,7 @@
 package io.millrace.partition.replica;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.EntryType;
@@ -20,6 +21,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, ReplicaCompaction.Replica {
     private final ActorRef<RaftCommand> raft;
     private final BooleanSupplier isLookingUpOffset;
+    private final Supplier<Optional<TransactionIndex>> transactions;
     private final QuorumFlushTracker quorumFlush = new QuorumFlushTracker();
 
     /** The Raft member reads this when it builds a snapshot. */
@@ -60,11 +63,13 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
             ReplicaSpec spec,
             ActorRef<RaftCommand> raft,
             BooleanSupplier isLookingUpOffset,
+            Supplier<Optional<TransactionIndex>> transactions,
             AtomicLong logStartOffset) {
         this.logStartOffset = logStartOffset;
         this.spec = spec;
         this.raft = raft;
         this.isLookingUpOffset = isLookingUpOffset;
+        this.transactions = transactions;
     }
 
     // -------------------------------------------------------------------------------------------------------- settings
@@ -139,6 +144,25 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
     @Override
     public boolean isLogStartOffsetKnown() {
         return isLogStartOffsetKnown && logStartOffset() <= offsets().highWatermark();
+    }
+
+    @Override
+    public Optional<TransactionIndex> transactions() {
+        return transactions.get();
+    }
+
+    @Override
+    public long lastStableOffset() {
+        long highWatermark = offsets().highWatermark();
+        long stable = transactions()
+                .map(index -> index.lastStableOffset(highWatermark))
+                .orElse(0L);
+        // A follower can learn the log start offset from a snapshot before it has the markers that preceded the change.
+        return Math.max(stable, Math.min(logStartOffset(), highWatermark));
+    }
+
+    int openTransactions() {
+        return transactions().map(TransactionIndex::openCount).orElse(0);
     }
 
     @Override

@@ -26,7 +26,8 @@ import java.util.Optional;
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords (decision 014).
  *
  * <p>The leader replicates each new offset as an entry. When the entry is committed, the records before that offset are
- * no longer readable. Each replica then deletes the segments that hold only such records.
+ * no longer readable. Each replica then deletes the segments that hold only such records. The offset never passes
+ * the last stable offset, so a transaction loses no records while it is open.
  */
 final class RetentionEnforcer {
     private static final int PENDING_DELETIONS_MAX = 1_024;
@@ -86,7 +87,7 @@ final class RetentionEnforcer {
             state.spec()
                     .retention()
                     .lastDeletableIndex(stored, state.offsets().commitIndex(), check.nowMillis())
-                    .ifPresent(index -> expire(offsetAfter(stored, index)));
+                    .ifPresent(index -> expire(Math.min(offsetAfter(stored, index), state.lastStableOffset())));
         }
         rollIfDue(segments.get(segments.size() - 1), check.nowMillis());
         deleteSegments();
@@ -113,7 +114,7 @@ final class RetentionEnforcer {
 
     void truncateBefore(PartitionCommand.DeleteRecordsBefore request) {
         if (state.isServing() && state.term() == request.term()) {
-            propose(Math.min(request.offset(), state.offsets().highWatermark()));
+            propose(Math.min(request.offset(), state.lastStableOffset()));
         }
     }
 
@@ -127,10 +128,10 @@ final class RetentionEnforcer {
             request.replyTo().tell(new PartitionReply.NotLeader(id, state.leader()));
             return;
         }
-        long highWatermark = state.offsets().highWatermark();
-        long offset = request.offset() == DeleteRecords.HIGH_WATERMARK ? highWatermark : request.offset();
-        if (offset < 0 || offset > highWatermark) {
-            request.replyTo().tell(new PartitionReply.OffsetOutOfRange(id, state.logStartOffset(), highWatermark));
+        long stable = state.lastStableOffset();
+        long offset = request.offset() == DeleteRecords.HIGH_WATERMARK ? stable : request.offset();
+        if (offset < 0 || offset > stable) {
+            request.replyTo().tell(new PartitionReply.OffsetOutOfRange(id, state.logStartOffset(), stable));
         } else if (offset <= committedOffset) {
             respond(request);
         } else if (pending.size() >= PENDING_DELETIONS_MAX) {
@@ -147,6 +148,7 @@ final class RetentionEnforcer {
                         request.requestId(),
                         state.logStartOffset(),
                         state.offsets().highWatermark(),
+                        state.lastStableOffset(),
                         Optional.empty()));
     }
 

@@ -44,8 +44,8 @@ final class StatusReporter {
                         state.offsets(),
                         state.log(),
                         state.logStartOffset(),
-                        state.offsets().highWatermark(),
-                        0,
+                        state.lastStableOffset(),
+                        state.openTransactions(),
                         corruption,
                         writes.counters())));
     }

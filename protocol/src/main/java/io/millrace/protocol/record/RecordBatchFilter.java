@@ -4,7 +4,7 @@ import io.millrace.protocol.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.function.Predicate;
 
-/** The removal of records from a stored batch, for log compaction. */
+/** The removal of records from a stored batch, for log compaction and committed reads. */
 public final class RecordBatchFilter {
     private RecordBatchFilter() {}
 
@@ -31,7 +31,16 @@ public final class RecordBatchFilter {
         if (count == batch.recordCount()) {
             return batch;
         }
-        Bytes section = Bytes.wrap(records.toByteArray());
+        return withRecords(batch, Bytes.wrap(records.toByteArray()), count, maxTimestamp);
+    }
+
+    /** Returns what {@link #retain} returns if no record matches, without decoding the records. */
+    public static RecordBatch empty(RecordBatch batch) {
+        return withRecords(batch, Bytes.wrap(new byte[0]), 0, RecordBatch.NO_TIMESTAMP);
+    }
+
+    private static RecordBatch withRecords(RecordBatch batch, Bytes records, int count, long maxTimestamp) {
+        Bytes section = records;
         if (count > 0 && batch.isCompressed()) {
             section = Codec.compress(batch.compression(), section);
         }

@@ -3,6 +3,7 @@ package io.millrace.broker.api.consume;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.protocol.v1.ConsumeSubscription;
+import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.MemberSubscription;
 import io.millrace.protocol.v1.SubscribePartition;
 
@@ -11,6 +12,7 @@ record ConsumeOptions(
         String group,
         MemberSubscription subscription,
         boolean startsAtLatest,
+        Isolation isolation,
         int uncommittedRecordsMax,
         int processingTimeoutMillis) {
     private static final int UNCOMMITTED_RECORDS_DEFAULT = 1_000;
@@ -35,6 +37,8 @@ record ConsumeOptions(
             throw new ApiError.InvalidRequest("topics", "must not be empty unless a pattern is set").asException();
         } else if (request.getStart() == SubscribePartition.End.UNRECOGNIZED) {
             throw new ApiError.InvalidRequest("start", "must be EARLIEST or LATEST").asException();
+        } else if (request.getIsolation() == Isolation.UNRECOGNIZED) {
+            throw new ApiError.InvalidRequest("isolation", "must be READ_COMMITTED or READ_UNCOMMITTED").asException();
         }
         int records = inRange(
                 "max_uncommitted_records",
@@ -55,7 +59,8 @@ record ConsumeOptions(
                 .setRebalanceTimeoutMillis(timeoutMillis + REBALANCE_MARGIN_MILLIS)
                 .build();
         boolean startsAtLatest = request.getStart() == SubscribePartition.End.LATEST;
-        return new ConsumeOptions(request.getGroup(), subscription, startsAtLatest, records, timeoutMillis);
+        return new ConsumeOptions(
+                request.getGroup(), subscription, startsAtLatest, request.getIsolation(), records, timeoutMillis);
     }
 
     private static int inRange(String field, int requested, int defaultValue, int min, int max) {

@@ -331,7 +331,7 @@ final class ConsumeSession implements StreamMembership.Listener {
             partitions.computeIfAbsent(
                     id,
                     added -> new OwnedPartition(
-                            added, options.startsAtLatest(), backend, clock, this::onFailure, this::releaseAfterSend));
+                            added, options, backend, clock, this::onFailure, this::releaseAfterSend));
         }
         assignmentChanged = true;
     }

@@ -7,6 +7,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchedPartition;
+import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.PartitionCommit;
@@ -41,7 +42,7 @@ final class OwnedPartition {
     }
 
     private final Id id;
-    private final boolean startsAtLatest;
+    private final ConsumeOptions options;
     private final ConsumeBackend backend;
     private final LongSupplier clock;
     private final Consumer<ApiError> onFailure;
@@ -72,13 +73,13 @@ final class OwnedPartition {
 
     OwnedPartition(
             Id id,
-            boolean startsAtLatest,
+            ConsumeOptions options,
             ConsumeBackend backend,
             LongSupplier clock,
             Consumer<ApiError> onFailure,
             Consumer<Runnable> releaseAfterSend) {
         this.id = id;
-        this.startsAtLatest = startsAtLatest;
+        this.options = options;
         this.backend = backend;
         this.clock = clock;
         this.onFailure = onFailure;
@@ -120,6 +121,7 @@ final class OwnedPartition {
                     .setOffset(position)
                     .setMaxBytes(fetchBytesMax)
                     .setMaxWaitMillis(FETCH_WAIT_MILLIS)
+                    .setIsolation(options.isolation())
                     .build();
             backend.fetch(request, new RequestCallback<>(this::onFetched, this::onReadError));
         } else if (phase == Phase.NEEDS_OFFSET_RANGE && uncommittedRecords() == 0) {
@@ -141,8 +143,10 @@ final class OwnedPartition {
         phase = Phase.READING;
         if (position == UNKNOWN || position > range.getLatest()) {
             rewinds = position != UNKNOWN;
-            moveTo(startsAtLatest ? range.getLatest() : range.getEarliest());
-            commitDue |= startsAtLatest || rewinds;
+            long end =
+                    options.isolation() == Isolation.READ_COMMITTED ? range.getLastStableOffset() : range.getLatest();
+            moveTo(options.startsAtLatest() ? end : range.getEarliest());
+            commitDue |= options.startsAtLatest() || rewinds;
         } else if (position < range.getEarliest()) {
             moveTo(range.getEarliest());
         }
@@ -166,7 +170,7 @@ final class OwnedPartition {
         }
     }
 
-    /** Skips offsets whose records were removed by compaction. The client has nothing to commit for them. */
+    /** Skips markers, aborted records and records that were compacted. The client has nothing to commit for them. */
     private void skipTo(long offset) {
         position = offset;
         if (uncommittedRecords() == 0) {
@@ -239,6 +243,7 @@ final class OwnedPartition {
                 .setNextOffset(position)
                 .setLogStartOffset(response.getLogStartOffset())
                 .setHighWatermark(response.getHighWatermark())
+                .setLastStableOffset(response.getLastStableOffset())
                 .build();
     }
 
@@ -268,6 +273,9 @@ final class OwnedPartition {
         boolean advances = offset > processed;
         processed = Math.max(processed, offset);
         uncommitted.removeBefore(processed);
+        if (uncommittedRecords() == 0) {
+            processed = position; // includes the offsets that were skipped after the last record
+        }
         commitDue = true;
         return advances;
     }

@@ -5,7 +5,6 @@ import akka.stream.javadsl.Merge;
 import akka.stream.javadsl.Source;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
-import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
@@ -32,6 +31,7 @@ import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.FetchedPartition;
+import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.ReadFrom;
@@ -73,7 +73,7 @@ public final class FetchApi {
     private final ExceptionMapper exceptionMapper;
     private final int bytesMax;
     private final ResponseMemoryPool responseMemory;
-    private final HighWatermarkCache highWatermarks;
+    private final ReadableEnds ends;
     private final int subscriptionsMax =
             (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SUBSCRIPTION);
     private final Semaphore subscriptions = new Semaphore(subscriptionsMax);
@@ -105,7 +105,7 @@ public final class FetchApi {
         this.exceptionMapper = exceptionMapper;
         this.bytesMax = bytesMax;
         this.responseMemory = responseMemory;
-        this.highWatermarks = new HighWatermarkCache(gateway);
+        this.ends = new ReadableEnds(gateway);
         this.executor = executor;
     }
 
@@ -118,7 +118,7 @@ public final class FetchApi {
         return new ReadContext(
                 caller,
                 gateway,
-                highWatermarks,
+                ends,
                 quota,
                 responseMemory.open(caller.connection().key()),
                 zeroCopy);
@@ -126,7 +126,7 @@ public final class FetchApi {
 
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
-        return new ReadContext(caller, gateway, highWatermarks, quota, account, false);
+        return new ReadContext(caller, gateway, ends, quota, account, false);
     }
 
     /** Fetches once. The response is charged to the context's account until that is closed. */
@@ -230,7 +230,7 @@ public final class FetchApi {
             ReadContext context,
             ResponseMemoryPool.Reservation reservation) {
         FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
-        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
+        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable(), request.getIsolation());
         if (request.getPartitionsCount() > 0) {
             return fetchMany(request, denied, limits, waitUntil, deadline, mode, context, reservation)
                     .thenApply(response -> new OutboundResponse<>(response, reservation::release));
@@ -396,7 +396,7 @@ public final class FetchApi {
         topics.metadata(); // throws if this broker is not ready
         ReadLimits.checkPartitions(request.getPartitionsCount());
         FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
-        ReadMode mode = mode(request.getReadFrom(), false);
+        ReadMode mode = mode(request.getReadFrom(), false, request.getIsolation());
         Set<List<Object>> names = new HashSet<>();
         for (SubscribePartition spec : request.getPartitionsList()) {
             if (spec.getTopic().length() > TopicName.LENGTH_MAX) { // the stream would retain the name
@@ -452,7 +452,7 @@ public final class FetchApi {
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
         OptionalLong timestamp =
                 request.hasTimestampMillis() ? OptionalLong.of(request.getTimestampMillis()) : OptionalLong.empty();
-        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
+        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable(), request.getIsolation());
         long deadline = gateway.nowMillis() + timeouts.timeoutMillis(context);
         return gateway.send(target, new PartitionRequest.Offsets(timestamp, mode), deadline)
                 .response()
@@ -462,16 +462,21 @@ public final class FetchApi {
     private static ListOffsetsResponse response(PartitionReply.Offsets offsets) {
         ListOffsetsResponse.Builder response = ListOffsetsResponse.newBuilder()
                 .setEarliest(offsets.logStartOffset())
-                .setLatest(offsets.highWatermark());
+                .setLatest(offsets.highWatermark())
+                .setLastStableOffset(offsets.lastStableOffset());
         offsets.atTimestamp().ifPresent(found -> response.setOffsetAtTimestamp(found.offset())
                 .setTimestampMillis(found.timestampMillis()));
         return response.build();
     }
 
-    private static ReadMode mode(ReadFrom from, boolean linearizable) {
+    private static ReadMode mode(ReadFrom from, boolean linearizable, Isolation isolation) {
+        if (isolation == Isolation.UNRECOGNIZED) {
+            throw ReadLimits.invalid("isolation", "must be READ_COMMITTED or READ_UNCOMMITTED");
+        }
+        boolean readCommitted = isolation == Isolation.READ_COMMITTED;
         return switch (from) {
-            case LEADER -> new ReadMode(false, linearizable);
-            case ANY_REPLICA -> new ReadMode(true, linearizable);
+            case LEADER -> new ReadMode(false, linearizable, readCommitted);
+            case ANY_REPLICA -> new ReadMode(true, linearizable, readCommitted);
             case UNRECOGNIZED -> throw ReadLimits.invalid("read_from", "unknown value");
         };
     }

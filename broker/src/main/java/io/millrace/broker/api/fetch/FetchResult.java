@@ -92,6 +92,7 @@ final class FetchResult {
                 .setRecordBatches(batches)
                 .setLogStartOffset(fetched.logStartOffset())
                 .setHighWatermark(fetched.highWatermark())
+                .setLastStableOffset(fetched.lastStableOffset())
                 .setNextOffset(nextOffset)
                 .build();
     }
@@ -105,6 +106,7 @@ final class FetchResult {
                 .setRecordBatches(batches)
                 .setLogStartOffset(fetched.logStartOffset())
                 .setHighWatermark(fetched.highWatermark())
+                .setLastStableOffset(fetched.lastStableOffset())
                 .setNextOffset(nextOffset)
                 .build();
     }
@@ -126,7 +128,7 @@ final class FetchResult {
     private static long decode(LogSlice slice, long fromOffset, int bytesMax, List<Record> records) {
         long size = 0;
         for (RecordBatch batch : slice.batches()) {
-            if (batch.lastOffset() < fromOffset) {
+            if (batch.lastOffset() < fromOffset || batch.isControl()) {
                 continue;
             }
             RecordCursor cursor = batch.cursor();

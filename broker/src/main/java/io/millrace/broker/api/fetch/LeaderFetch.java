@@ -37,6 +37,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
 
     private final Backend backend;
     private final List<MultiPartitionFetch.FetchSpec> specs;
+    private final ReadMode mode;
     private final ReadContext context;
     private final ResponseMemoryPool.Reservation reservation;
     private final long waitUntilMillis;
@@ -45,12 +46,14 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     LeaderFetch(
             Backend backend,
             List<MultiPartitionFetch.FetchSpec> specs,
+            ReadMode mode,
             ReadContext context,
             ResponseMemoryPool.Reservation reservation,
             long waitUntilMillis,
             long deadlineMillis) {
         this.backend = backend;
         this.specs = specs;
+        this.mode = mode;
         this.context = context;
         this.reservation = reservation;
         this.waitUntilMillis = waitUntilMillis;
@@ -98,7 +101,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 reservation.shrink(Math.max(0, budget - bytesRead.get()));
             }
             PartitionCall call =
-                    call(target, new PartitionRequest.Fetch(offset, limit, minBytes, waitUntilMillis, ReadMode.LEADER));
+                    call(target, new PartitionRequest.Fetch(offset, limit, minBytes, waitUntilMillis, mode));
             return new MultiPartitionFetch.PendingFetch(
                     call.response().exceptionallyCompose(thrown -> afterFailedWait(target, thrown)), call::cancel);
         }
@@ -124,12 +127,12 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     private CompletionStage<PartitionReply> readNow(PartitionTarget target, long offset, int maxBytes) {
         return maxBytes == 0
                 ? offsetsOnly(target)
-                : call(target, new PartitionRequest.Fetch(offset, maxBytes, 1, 0, ReadMode.LEADER))
+                : call(target, new PartitionRequest.Fetch(offset, maxBytes, 1, 0, mode))
                         .response();
     }
 
     private CompletionStage<PartitionReply> offsetsOnly(PartitionTarget target) {
-        return call(target, new PartitionRequest.Offsets(OptionalLong.empty(), ReadMode.LEADER))
+        return call(target, new PartitionRequest.Offsets(OptionalLong.empty(), mode))
                 .response()
                 .thenApply(reply -> ReadContext.withoutRecords((PartitionReply.Offsets) reply));
     }
@@ -158,7 +161,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                             .toList();
             total += fits ? size : 0;
             partitions.add(new LeaderReadApi.PartitionRecords(
-                    batches, fetched.logStartOffset(), fetched.highWatermark(), null));
+                    batches, fetched.logStartOffset(), fetched.highWatermark(), fetched.lastStableOffset(), null));
         }
         reservation.resize(total + (long) outcomes.size() * PARTITION_OVERHEAD_BYTES);
         return new LeaderReadApi.Fetched(partitions, total, 0);

@@ -12,6 +12,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.security.quota.Throttle;
+import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
@@ -43,9 +44,13 @@ public final class LeaderReadApi {
      * @param batches whole batches, the first of which may start before the requested offset
      */
     public record PartitionRecords(
-            List<Bytes> batches, long logStartOffset, long highWatermark, @Nullable ApiError error) {
+            List<Bytes> batches,
+            long logStartOffset,
+            long highWatermark,
+            long lastStableOffset,
+            @Nullable ApiError error) {
         public static PartitionRecords failed(ApiError error) {
-            return new PartitionRecords(List.of(), -1, -1, error);
+            return new PartitionRecords(List.of(), -1, -1, -1, error);
         }
     }
 
@@ -60,6 +65,7 @@ public final class LeaderReadApi {
     /** What an offset lookup searches for. */
     public enum Search {
         EARLIEST,
+        /** The high watermark, or the last stable offset for a committed read. */
         LATEST,
         /** The high watermark, after a quorum has confirmed that this broker still leads. */
         CONFIRMED_LATEST,
@@ -71,8 +77,12 @@ public final class LeaderReadApi {
         NOTHING
     }
 
-    /** One offset lookup. The timestamp is used only by {@link Search#TIMESTAMP}. */
-    public record Lookup(Source source, Search search, long timestampMillis) {}
+    /**
+     * One offset lookup. The timestamp is used only by {@link Search#TIMESTAMP}.
+     *
+     * @param readCommitted whether the search ends at the last stable offset
+     */
+    public record Lookup(Source source, Search search, long timestampMillis, boolean readCommitted) {}
 
     /**
      * The result of a lookup. Each field is -1 if it is unknown or if no record matches.
@@ -112,9 +122,16 @@ public final class LeaderReadApi {
     /**
      * Fetches from any number of partitions. Limits that exceed the broker's are lowered. The response is charged to
      * the context's account until its {@code onSent} is called.
+     *
+     * @param readCommitted whether to stop at the last stable offset and omit aborted transactions
      */
     public CompletionStage<OutboundResponse<Fetched>> fetch(
-            List<Position> positions, int maxBytes, int minBytes, int maxWaitMillis, ReadContext context) {
+            List<Position> positions,
+            int maxBytes,
+            int minBytes,
+            int maxWaitMillis,
+            boolean readCommitted,
+            ReadContext context) {
         Map<String, ApiError> denied = access.deniedTopics(
                 context.caller(), Operation.READ, positions.stream().map(at -> at.source()
                         .topic()));
@@ -128,7 +145,8 @@ public final class LeaderReadApi {
         long timeoutMillis = timeouts.timeoutMillis(context.caller(), limits.waitMillis());
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
-        LeaderFetch fetch = new LeaderFetch(backend, specs, context, reservation, waitUntil, now + timeoutMillis);
+        LeaderFetch fetch = new LeaderFetch(
+                backend, specs, ReadMode.leader(readCommitted), context, reservation, waitUntil, now + timeoutMillis);
         long heapBytes = ThrottledRead.HEAP_BYTES + (long) specs.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
         return reservation.releaseOnFailure(
                 () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)
@@ -183,9 +201,11 @@ public final class LeaderReadApi {
         List<CompletableFuture<Found>> results = lookups.stream()
                 .map(lookup -> window.submit(() -> {
                             LedPartition led = resolve(lookup.source(), denied);
-                            return new OffsetSearch(led.epoch(), request -> context.send(
-                                                    led.target(), request, deadline, backend.broker())
-                                            .response())
+                            return new OffsetSearch(
+                                            led.epoch(),
+                                            ReadMode.leader(lookup.readCommitted()),
+                                            request -> context.send(led.target(), request, deadline, backend.broker())
+                                                    .response())
                                     .find(lookup.search(), lookup.timestampMillis());
                         })
                         .exceptionally(

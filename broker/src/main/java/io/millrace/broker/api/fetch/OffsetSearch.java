@@ -15,14 +15,16 @@ import java.util.function.Function;
  * An offset lookup in one partition.
  *
  * @param leaderEpoch the epoch of the partition's current leader
+ * @param mode the isolation of the lookup
  * @param partition sends a request to that leader
  */
-record OffsetSearch(int leaderEpoch, Function<PartitionRequest, CompletionStage<PartitionReply>> partition) {
+record OffsetSearch(
+        int leaderEpoch, ReadMode mode, Function<PartitionRequest, CompletionStage<PartitionReply>> partition) {
 
     CompletionStage<Found> find(LeaderReadApi.Search search, long timestampMillis) {
         return switch (search) {
             case EARLIEST -> range(ReadMode.LEADER).thenCompose(range -> withEpoch(range.logStartOffset(), -1));
-            case LATEST -> range(ReadMode.LEADER).thenApply(this::end);
+            case LATEST -> range(mode).thenApply(this::end);
             case CONFIRMED_LATEST -> range(new ReadMode(false, true)).thenApply(this::end);
             case TIMESTAMP -> firstAtOrAfter(timestampMillis).thenCompose(this::withEpoch);
             case MAX_TIMESTAMP -> largest(Optional.empty(), Long.MAX_VALUE).thenCompose(this::withEpoch);
@@ -31,7 +33,7 @@ record OffsetSearch(int leaderEpoch, Function<PartitionRequest, CompletionStage<
     }
 
     private Found end(PartitionReply.Offsets range) {
-        return new Found(range.highWatermark(), -1, leaderEpoch, null);
+        return new Found(mode.endOffset(range.highWatermark(), range.lastStableOffset()), -1, leaderEpoch, null);
     }
 
     /**
@@ -71,15 +73,15 @@ record OffsetSearch(int leaderEpoch, Function<PartitionRequest, CompletionStage<
                 });
     }
 
-    private CompletionStage<PartitionReply.Offsets> range(ReadMode mode) {
+    private CompletionStage<PartitionReply.Offsets> range(ReadMode rangeMode) {
         return partition
-                .apply(new PartitionRequest.Offsets(OptionalLong.empty(), mode))
+                .apply(new PartitionRequest.Offsets(OptionalLong.empty(), rangeMode))
                 .thenApply(PartitionReply.Offsets.class::cast);
     }
 
     private CompletionStage<Optional<OffsetAndTimestamp>> firstAtOrAfter(long timestampMillis) {
         return partition
-                .apply(new PartitionRequest.Offsets(OptionalLong.of(timestampMillis), ReadMode.LEADER))
+                .apply(new PartitionRequest.Offsets(OptionalLong.of(timestampMillis), mode))
                 .thenApply(reply -> ((PartitionReply.Offsets) reply).atTimestamp());
     }
 }

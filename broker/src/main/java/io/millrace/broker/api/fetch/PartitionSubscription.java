@@ -160,7 +160,7 @@ final class PartitionSubscription {
         // Only the leader knows the end of the log. Starting from a lagging replica's end would return old records.
         boolean atEnd = request.hasEnd() && request.getEnd() == SubscribePartition.End.LATEST;
         PartitionRequest.Offsets offsetsRequest =
-                new PartitionRequest.Offsets(timestamp, atEnd ? ReadMode.LEADER : mode);
+                new PartitionRequest.Offsets(timestamp, atEnd ? ReadMode.leader(mode.readCommitted()) : mode);
         PartitionCall call = context.send(target, offsetsRequest, gateway.nowMillis() + requestTimeout.toMillis());
         return call.response().thenApply(reply -> {
             PartitionReply.Offsets offsets = (PartitionReply.Offsets) reply;
@@ -171,6 +171,7 @@ final class PartitionSubscription {
                     .setTopicId(target.topicId())
                     .setLogStartOffset(offsets.logStartOffset())
                     .setHighWatermark(offsets.highWatermark())
+                    .setLastStableOffset(offsets.lastStableOffset())
                     .setNextOffset(start);
             return Pair.create(
                     new Position.At(start),
@@ -179,12 +180,12 @@ final class PartitionSubscription {
     }
 
     private long startOffset(PartitionReply.Offsets offsets) {
+        long end = mode.endOffset(offsets.highWatermark(), offsets.lastStableOffset());
         return switch (request.getStartCase()) {
             case OFFSET -> request.getOffset();
             case TIMESTAMP_MILLIS ->
-                offsets.atTimestamp().map(found -> found.offset()).orElse(offsets.highWatermark());
-            case END ->
-                request.getEnd() == SubscribePartition.End.LATEST ? offsets.highWatermark() : offsets.logStartOffset();
+                offsets.atTimestamp().map(found -> found.offset()).orElse(end);
+            case END -> request.getEnd() == SubscribePartition.End.LATEST ? end : offsets.logStartOffset();
             case START_NOT_SET -> offsets.logStartOffset();
         };
     }

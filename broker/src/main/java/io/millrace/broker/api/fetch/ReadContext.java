@@ -1,7 +1,6 @@
 package io.millrace.broker.api.fetch;
 
 import io.millrace.broker.api.memory.ResponseMemoryPool;
-import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
@@ -25,7 +24,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class ReadContext {
     private final RequestContext caller;
     private final PartitionGateway gateway;
-    private final HighWatermarkCache highWatermarks;
+    private final ReadableEnds ends;
     private final RateQuota quota;
     private final ResponseMemoryPool.Account memory;
     private final boolean zeroCopy;
@@ -39,13 +38,13 @@ public final class ReadContext {
     ReadContext(
             RequestContext caller,
             PartitionGateway gateway,
-            HighWatermarkCache highWatermarks,
+            ReadableEnds ends,
             RateQuota quota,
             ResponseMemoryPool.Account memory,
             boolean zeroCopy) {
         this.caller = caller;
         this.gateway = gateway;
-        this.highWatermarks = highWatermarks;
+        this.ends = ends;
         this.quota = quota;
         this.memory = memory;
         this.zeroCopy = zeroCopy;
@@ -82,7 +81,7 @@ public final class ReadContext {
             PartitionRequest.Fetch fetch,
             long deadlineMillis,
             ResponseMemoryPool.Reservation reservation) {
-        if (fetch.waitUntilMillis() <= gateway.nowMillis() || highWatermarks.get(target.key()) >= 0) {
+        if (fetch.waitUntilMillis() <= gateway.nowMillis() || ends.get(target.key(), fetch.mode()) >= 0) {
             return fetched(send(target, fetch, deadlineMillis, reservation));
         }
         // Hold memory only while reading the available records. A waiting fetch needs none yet.
@@ -94,7 +93,7 @@ public final class ReadContext {
                     }
                     reservation.shrink(reserved);
                     // send() also updates the cache, but its callback may run after this one.
-                    highWatermarks.update(target.key(), found.highWatermark());
+                    ends.update(target.key(), found.highWatermark(), found.lastStableOffset());
                     return fetched(send(target, fetch, deadlineMillis, reservation));
                 });
     }
@@ -110,7 +109,11 @@ public final class ReadContext {
 
     static PartitionReply.Fetched withoutRecords(PartitionReply.Offsets offsets) {
         return new PartitionReply.Fetched(
-                offsets.requestId(), LogSlice.EMPTY, offsets.logStartOffset(), offsets.highWatermark());
+                offsets.requestId(),
+                LogSlice.EMPTY,
+                offsets.logStartOffset(),
+                offsets.highWatermark(),
+                offsets.lastStableOffset());
     }
 
     private static CompletionStage<PartitionReply.Fetched> fetched(PartitionCall call) {
@@ -123,7 +126,7 @@ public final class ReadContext {
             PartitionRequest.Fetch fetch,
             long deadlineMillis,
             ResponseMemoryPool.Reservation reservation) {
-        long end = highWatermarks.get(target.key());
+        long end = ends.get(target.key(), fetch.mode());
         boolean hasRecords = end < 0 || fetch.offset() < end;
         PartitionRequest.Fetch limited = hasRecords ? fetch.withMaxBytes(reservation.reserve(fetch.maxBytes())) : fetch;
         return send(target, limited, deadlineMillis);
@@ -141,9 +144,9 @@ public final class ReadContext {
         var unused = call.response().whenComplete((reply, thrown) -> {
             inFlight.remove(call);
             if (reply instanceof PartitionReply.Fetched fetched) {
-                highWatermarks.update(target.key(), fetched.highWatermark());
+                ends.update(target.key(), fetched.highWatermark(), fetched.lastStableOffset());
             } else if (reply instanceof PartitionReply.Offsets offsets) {
-                highWatermarks.update(target.key(), offsets.highWatermark());
+                ends.update(target.key(), offsets.highWatermark(), offsets.lastStableOffset());
             }
         });
         return call;

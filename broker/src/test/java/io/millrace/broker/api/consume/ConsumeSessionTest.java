@@ -178,6 +178,7 @@ class ConsumeSessionTest {
                 .respond(ListOffsetsResponse.newBuilder()
                         .setEarliest(earliest)
                         .setLatest(latest)
+                        .setLastStableOffset(latest)
                         .build());
     }
 

@@ -3,7 +3,6 @@ package io.millrace.broker.api.fetch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.api.memory.ResponseMemoryPool;
-import io.millrace.broker.api.metadata.HighWatermarkCache;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.routing.PartitionGateway;
@@ -28,7 +27,7 @@ class ThrottledReadTest {
     private final ReadContext context = new ReadContext(
             RequestContext.anonymous(ConnectionId.UNKNOWN),
             gateway,
-            new HighWatermarkCache(gateway),
+            new ReadableEnds(gateway),
             time.quotas().fetch(),
             new ResponseMemoryPool(() -> 0).open("connection"),
             false);

@@ -22,6 +22,16 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
         this(anyReplica, linearizable, false);
     }
 
+    /** Returns a read from the leader with this isolation. */
+    public static ReadMode leader(boolean readCommitted) {
+        return new ReadMode(false, false, readCommitted);
+    }
+
+    /** Returns the offset at which a read in this mode ends. */
+    public long endOffset(long highWatermark, long lastStableOffset) {
+        return readCommitted ? lastStableOffset : highWatermark;
+    }
+
     byte code() {
         return (byte) ((anyReplica ? ANY_REPLICA : 0)
                 | (linearizable ? LINEARIZABLE : 0)

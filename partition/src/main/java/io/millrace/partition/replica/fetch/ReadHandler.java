@@ -3,6 +3,8 @@ package io.millrace.partition.replica.fetch;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.producer.AbortedTransactions;
+import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.LogCorruption;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
@@ -31,7 +33,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Serves a replica's fetch and offset requests from the committed part of its log, including long polls. A follower
- * redirects requests that it cannot decide to the leader.
+ * redirects requests that it cannot decide to the leader. A committed read ends at the last stable offset, and passes
+ * through {@link CommittedBatches}.
  */
 public final class ReadHandler {
 
@@ -60,6 +63,12 @@ public final class ReadHandler {
         /** Returns false after a start, until the replica has learned the commit index and replayed the log up to it. */
         boolean isLogStartOffsetKnown();
 
+        /** Returns the transactions, or empty while committed entries are being replayed. */
+        Optional<TransactionIndex> transactions();
+
+        /** Returns the last stable offset, or a lower bound while {@link #transactions()} is empty. */
+        long lastStableOffset();
+
         /** Reports corruption that a read encountered. */
         void onCorruption(String problem);
 
@@ -85,6 +94,7 @@ public final class ReadHandler {
     private record TimestampFound(
             GetOffsets get,
             long highWatermark,
+            long lastStableOffset,
             long compactedEnd,
             Optional<OffsetAndTimestamp> found,
             @Nullable Throwable failure)
@@ -108,6 +118,8 @@ public final class ReadHandler {
     private final LinearizableReads linearizableReads;
     /** The commit index that the delayed fetches were last checked against. */
     private long commitIndex;
+    /** The last stable offset at that time if an open transaction held it back, otherwise -1. */
+    private long blockedOffset = -1;
 
     public ReadHandler(
             ActorContext<ReplicaMessage> actor,
@@ -150,9 +162,13 @@ public final class ReadHandler {
     public void onCommitted() {
         long before = commitIndex;
         commitIndex = replica.offsets().commitIndex();
+        long stable = replica.lastStableOffset();
+        // A marker can make any number of earlier bytes readable.
+        boolean unblocked = blockedOffset >= 0 && stable > blockedOffset;
+        blockedOffset = stable < replica.offsets().highWatermark() ? stable : -1;
         // Do this first. Fetches that are delayed by the next step have already seen the new records.
         delayedFetches.drainSatisfied(
-                delayedFetches.anyNeedsMinBytes() ? bytesAfter(before) : Long.MAX_VALUE, this::serve);
+                !unblocked && delayedFetches.anyNeedsMinBytes() ? bytesAfter(before) : Long.MAX_VALUE, this::serve);
         linearizableReads.onCommitted(commitIndex, this::serve);
     }
 
@@ -262,14 +278,17 @@ public final class ReadHandler {
     }
 
     private void serve(GetOffsets get) {
-        if (!replica.isServing() && !replica.isLogStartOffsetKnown()) {
+        if ((!replica.isServing() && !replica.isLogStartOffsetKnown())
+                || replica.transactions().isEmpty()) {
             reject(get); // the replica has just started and does not know the commit index yet
         } else if (get.timestampMillis().isEmpty()) {
-            respond(get, offsets(get, replica.offsets().highWatermark(), Optional.empty()));
+            respond(get, offsets(get, replica.offsets().highWatermark(), replica.lastStableOffset(), Optional.empty()));
         } else if (isNotStored(replica.logStartOffset())) {
             reject(get);
         } else {
             long highWatermark = replica.offsets().highWatermark();
+            long stable = replica.lastStableOffset();
+            long end = get.mode().endOffset(highWatermark, stable);
             long compactedEnd = replica.log().compactedEndOffset();
             actor.pipeToSelf(
                     new TimestampSearch(
@@ -280,7 +299,12 @@ public final class ReadHandler {
                                     actor.getExecutionContext())
                             .start(highWatermark),
                     (found, failure) -> new TimestampFound(
-                            get, highWatermark, compactedEnd, found == null ? Optional.empty() : found, failure));
+                            get,
+                            highWatermark,
+                            stable,
+                            compactedEnd,
+                            found == null ? Optional.empty() : found.filter(at -> at.offset() < end),
+                            failure));
         }
     }
 
@@ -297,13 +321,15 @@ public final class ReadHandler {
         } else if (search.found().isEmpty() && !replica.isServing()) {
             reject(get); // the leader may have a matching record
         } else {
-            respond(get, offsets(get, search.highWatermark(), search.found()));
+            respond(get, offsets(get, search.highWatermark(), search.lastStableOffset(), search.found()));
         }
     }
 
-    private PartitionReply offsets(GetOffsets get, long highWatermark, Optional<OffsetAndTimestamp> found) {
+    private PartitionReply offsets(
+            GetOffsets get, long highWatermark, long stable, Optional<OffsetAndTimestamp> found) {
+        long start = replica.logStartOffset();
         return new PartitionReply.Offsets(
-                get.requestId(), replica.logStartOffset(), Math.max(highWatermark, replica.logStartOffset()), found);
+                get.requestId(), start, Math.max(highWatermark, start), Math.max(stable, start), found);
     }
 
     private void serve(Fetch fetch) {
@@ -316,7 +342,7 @@ public final class ReadHandler {
             read(fetch.linearizable()); // a newer leader may have this offset
         } else if (fetch.offset() < earliest || fetch.offset() > latest) {
             respond(fetch, new PartitionReply.OffsetOutOfRange(fetch.requestId(), earliest, latest));
-        } else if (fetch.offset() == latest) {
+        } else if (fetch.offset() >= endOffset(fetch)) {
             delayOrRespond(fetch, LogSlice.EMPTY);
         } else if (isNotStored(fetch.offset())) {
             reject(fetch);
@@ -363,7 +389,7 @@ public final class ReadHandler {
         } else if (read.batches().isEmpty()) {
             reject(fetch); // after a restart, a follower's high watermark can be below the end of its compacted log
         } else {
-            delayOrRespond(fetch, read.batches());
+            filterAndRespond(fetch, read.batches(), 0);
         }
     }
 
@@ -371,7 +397,10 @@ public final class ReadHandler {
         Fetch fetch = sliced.fetch();
         sliced.slice()
                 .filter(slice -> slice.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax()))
-                .ifPresentOrElse(slice -> delayOrRespond(fetch, LogSlice.ofFiles(slice)), () -> readEntries(fetch));
+                .map(LogSlice::ofFiles)
+                .ifPresentOrElse(
+                        slice -> filterAndRespond(fetch, slice, replica.log().compactedEndOffset()),
+                        () -> readEntries(fetch));
     }
 
     private void readEntries(Fetch fetch) {
@@ -389,7 +418,10 @@ public final class ReadHandler {
     private void onFetchRead(FetchRead read) {
         Fetch fetch = read.fetch();
         if (read.failure() == null) {
-            delayOrRespond(fetch, LogSlice.from(read.entries(), fetch.offset(), maxBytes(fetch)));
+            filterAndRespond(
+                    fetch,
+                    LogSlice.from(read.entries(), fetch.offset(), maxBytes(fetch)),
+                    replica.log().compactedEndOffset());
         } else if (fetch.offset()
                 < Math.max(replica.logStartOffset(), replica.log().compactedEndOffset())) {
             serve(fetch); // the records were deleted or compacted during the read
@@ -414,10 +446,37 @@ public final class ReadHandler {
         return Math.min(fetch.maxBytes(), settings.fetchBytesMax());
     }
 
+    private long endOffset(Fetch fetch) {
+        return fetch.mode().endOffset(replica.offsets().highWatermark(), replica.lastStableOffset());
+    }
+
+    /**
+     * Applies the fetch's isolation to the batches that were read.
+     *
+     * @param validFrom the offset below which the batches must be read again, because their aborts may be forgotten
+     */
+    private void filterAndRespond(Fetch fetch, LogSlice batches, long validFrom) {
+        TransactionIndex transactions = replica.transactions().orElse(null);
+        long stable = replica.lastStableOffset();
+        if (!fetch.mode().readCommitted()) {
+            delayOrRespond(fetch, batches);
+        } else if (transactions == null) {
+            reject(fetch);
+        } else if (fetch.offset() < Math.max(validFrom, replica.logStartOffset())) {
+            serve(fetch); // the records were deleted or compacted during the read
+        } else if (CommittedBatches.allows(batches, stable, transactions)) {
+            delayOrRespond(fetch, batches);
+        } else if (batches.files() != null) {
+            readEntries(fetch);
+        } else {
+            AbortedTransactions aborted = transactions.aborted(fetch.offset(), batches.nextOffset());
+            delayOrRespond(fetch, CommittedBatches.filter(batches, stable, aborted));
+        }
+    }
+
     private void delayOrRespond(Fetch fetch, LogSlice batches) {
-        // A result that ends before the high watermark has hit the size limit, so waiting would add nothing.
-        boolean hitSizeLimit =
-                !batches.isEmpty() && batches.nextOffset() < replica.offsets().highWatermark();
+        // A result that ends before the readable records do has hit the size limit, so waiting would add nothing.
+        boolean hitSizeLimit = !batches.isEmpty() && batches.nextOffset() < endOffset(fetch);
         boolean hasEnoughBytes =
                 hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
         boolean mayWait = replica.isServing() || (fetch.mode().anyReplica() && replica.problem() == null);
@@ -426,7 +485,8 @@ public final class ReadHandler {
                     fetch.requestId(),
                     batches,
                     replica.logStartOffset(),
-                    replica.offsets().highWatermark());
+                    replica.offsets().highWatermark(),
+                    replica.lastStableOffset());
             if (windows.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
                 load.fetched(batches.sizeBytes());
             } else {

@@ -6,6 +6,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.ProducerStateLoader;
+import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.LogClosedException;
 import io.millrace.partition.raft.log.LogCorruption;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
@@ -127,6 +128,11 @@ public final class ProducerStateManager {
     /** Returns the log start offset as of the committed entries that have been replayed. */
     public long logStartOffset() {
         return state().logStartOffset();
+    }
+
+    /** Returns the transactions of the committed entries, or empty until {@link #hasAllCommitted()}. */
+    public Optional<TransactionIndex> transactions() {
+        return state().transactions();
     }
 
     /** @throws IllegalStateException if the state is not fully loaded */

@@ -25,8 +25,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227). There are
- * no transactions, so both isolation levels read up to the high watermark.
+ * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227). The
+ * replica removes aborted batches from a committed read, so the list of aborted transactions is always empty.
  */
 final class FetchHandler {
     private static final int CLIENT_PAUSES_VERSION = 8;
@@ -39,6 +39,11 @@ final class FetchHandler {
     FetchHandler(LeaderReadApi api, PartitionRouting routing) {
         this.api = api;
         this.routing = routing;
+    }
+
+    /** Returns whether a request's isolation level is anything other than 0, which is read_uncommitted. */
+    static boolean isReadCommitted(byte isolationLevel) {
+        return isolationLevel != 0;
     }
 
     /** A partition that is read, and its entry in the response. */
@@ -103,8 +108,13 @@ final class FetchHandler {
             List<Slot> slots, FetchRequestData data, int waitMillis, KafkaRequest request) {
         return CompletableFuture.completedFuture(
                         slots.stream().map(Slot::position).toList())
-                .thenCompose(positions ->
-                        api.fetch(positions, data.maxBytes(), data.minBytes(), waitMillis, request.reads()))
+                .thenCompose(positions -> api.fetch(
+                        positions,
+                        data.maxBytes(),
+                        data.minBytes(),
+                        waitMillis,
+                        isReadCommitted(data.isolationLevel()),
+                        request.reads()))
                 .thenApply(fetched -> {
                     request.onResponseWritten(fetched.onSent());
                     return fetched.message();
@@ -128,7 +138,7 @@ final class FetchHandler {
         ApiError error = records.error();
         if (error == null) {
             result.setHighWatermark(records.highWatermark())
-                    .setLastStableOffset(records.highWatermark())
+                    .setLastStableOffset(records.lastStableOffset())
                     .setLogStartOffset(records.logStartOffset())
                     .setRecords(new RecordChunks(records.batches().stream()
                             .map(chunk -> ByteBuffer.wrap(chunk.unsafeArray(), chunk.unsafeOffset(), chunk.size()))

@@ -77,7 +77,11 @@ final class OffsetLookupHandler {
                     Source source =
                             new Source(topic.name(), partition.partitionIndex(), partition.currentLeaderEpoch());
                     slots.add(new Slot(
-                            new Lookup(source, search.search(), partition.timestamp()),
+                            new Lookup(
+                                    source,
+                                    search.search(),
+                                    partition.timestamp(),
+                                    FetchHandler.isReadCommitted(data.isolationLevel())),
                             (found, code) -> result.setErrorCode((short) code)
                                     .setOffset(found.offset())
                                     .setTimestamp(found.timestampMillis())
@@ -108,9 +112,10 @@ final class OffsetLookupHandler {
                 results.partitions().add(result);
                 Source source = new Source(topic.topic(), partition.partition(), partition.currentLeaderEpoch());
                 Search search = partition.leaderEpoch() < 0 ? Search.NOTHING : Search.CONFIRMED_LATEST;
-                slots.add(new Slot(new Lookup(source, search, -1), (found, code) -> result.setErrorCode((short) code)
-                        .setEndOffset(found.offset())
-                        .setLeaderEpoch(Math.max(-1, Math.min(found.leaderEpoch(), partition.leaderEpoch())))));
+                slots.add(new Slot(
+                        new Lookup(source, search, -1, false), (found, code) -> result.setErrorCode((short) code)
+                                .setEndOffset(found.offset())
+                                .setLeaderEpoch(Math.max(-1, Math.min(found.leaderEpoch(), partition.leaderEpoch())))));
             }
         }
         return find(slots, request.context(), request).thenApply(done -> response);

@@ -1,0 +1,70 @@
+package io.millrace.partition.replica.fetch;
+
+import io.millrace.partition.producer.AbortedTransactions;
+import io.millrace.partition.producer.TransactionIndex;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchFilter;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The filter of a committed read. It removes the batches of open and aborted transactions, and keeps markers. Pure. */
+public final class CommittedBatches {
+    private CommittedBatches() {}
+
+    /** Returns whether a committed read may return all batches of a slice, which may be in files. */
+    static boolean allows(LogSlice slice, long lastStableOffset, TransactionIndex transactions) {
+        if (slice.isEmpty()) {
+            return true;
+        }
+        long nextOffset = slice.nextOffset();
+        return nextOffset <= lastStableOffset
+                && transactions.aborted(slice.baseOffset(), nextOffset).isEmpty();
+    }
+
+    /**
+     * Returns the batches below the last stable offset that are not aborted. If the last batch below that offset is
+     * aborted, it stays without its records, so that the consumer's position advances past it.
+     *
+     * @param slice batches in memory
+     * @param aborted the aborted transactions in the slice's range of offsets
+     */
+    public static LogSlice filter(LogSlice slice, long lastStableOffset, AbortedTransactions aborted) {
+        List<RecordBatch> all = slice.batches();
+        List<RecordBatch> kept = new ArrayList<>(all.size());
+        RecordBatch abortedTail = null;
+        for (RecordBatch batch : all) {
+            if (batch.nextOffset() > lastStableOffset) {
+                break;
+            }
+            abortedTail = isAborted(batch, aborted) ? batch : null;
+            if (abortedTail == null) {
+                kept.add(batch);
+            }
+        }
+        if (kept.size() == all.size()) {
+            return slice;
+        } else if (abortedTail != null) {
+            kept.add(RecordBatchFilter.empty(abortedTail));
+        }
+        byte[] joined =
+                new byte[kept.stream().mapToInt(RecordBatch::sizeInBytes).sum()];
+        int at = 0;
+        for (RecordBatch batch : kept) {
+            Bytes bytes = batch.bytes();
+            bytes.copyTo(joined, at);
+            at += bytes.size();
+        }
+        return LogSlice.of(Payload.wrap(joined));
+    }
+
+    /** Returns whether a batch holds records of an aborted transaction. */
+    public static boolean isAborted(RecordBatch batch, AbortedTransactions aborted) {
+        // Use the last offset, because the first batch may begin before the range of the aborted transactions.
+        return batch.isTransactional()
+                && !batch.isControl()
+                && aborted.contains(batch.producerId(), batch.lastOffset());
+    }
+}
