@@ -11,6 +11,7 @@ import io.millrace.broker.classic.ClassicCommand.IdSource;
 import io.millrace.broker.classic.ClassicError;
 import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.classic.ClassicReply;
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.Bytes;
 import io.millrace.shaded.kafka.common.message.HeartbeatRequestData;
@@ -149,7 +150,7 @@ final class ClassicGroupHandlers {
             KafkaRequest request,
             Function<ClassicReply, R> onSuccess,
             Function<Short, R> onError) {
-        return GroupCalls.call(
+        return KafkaCalls.call(
                 request,
                 () -> api.send(group, command, request.context()),
                 reply -> reply instanceof ClassicReply.Status status && status.error() != ClassicError.NONE

@@ -4,6 +4,7 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.group.ConsumerGroupApi;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
@@ -51,7 +52,7 @@ public final class ConsumerGroupHandlers {
     private CompletionStage<ConsumerGroupHeartbeatResponseData> heartbeat(
             ConsumerGroupHeartbeatRequestData data, KafkaRequest request) {
         boolean leaves = data.memberEpoch() == LEAVE_EPOCH || data.memberEpoch() == STATIC_LEAVE_EPOCH;
-        return GroupCalls.call(
+        return KafkaCalls.call(
                 request,
                 () -> leaves ? leave(data, request) : renew(data, request),
                 response -> response,
@@ -140,10 +141,10 @@ public final class ConsumerGroupHandlers {
             throw new ApiError.InvalidRequest("group_ids", "must have at most " + DESCRIBED_GROUPS_MAX + " entries")
                     .asException();
         }
-        return GroupCalls.each(
+        return KafkaCalls.each(
                         request.context(),
                         names.stream(),
-                        (name, caller) -> GroupCalls.call(
+                        (name, caller) -> KafkaCalls.call(
                                 request,
                                 () -> groups.describe(name, caller),
                                 found -> found.map(state -> described(name, state, data, request))

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.group;
 
-import static io.millrace.broker.listener.kafka.group.GroupCalls.call;
 import static io.millrace.broker.listener.kafka.group.GroupCalls.code;
-import static io.millrace.broker.listener.kafka.group.GroupCalls.each;
+import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
+import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.group.ClassicGroupApi;

@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.kafka.group;
 
 import io.millrace.broker.api.request.AccessControl;
-import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicError;
 import io.millrace.broker.error.ApiError;
@@ -12,65 +11,12 @@ import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.acl.AclOperation;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.protocol.Errors;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BiFunction;
-import java.util.function.Function;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The steps that the group handlers share: calling the API, and choosing Kafka's error code for a failure. */
+/** The conversions that the group handlers share, such as Kafka's error code for a failure. */
 final class GroupCalls {
-    /** All clients share the broker's limit on pending requests, so one request must not use it up. */
-    static final int IN_FLIGHT_MAX = 128;
-
-    private static final Duration WAITING_TIMEOUT = Duration.ofSeconds(30);
-
     private GroupCalls() {}
-
-    /** Calls an operation, which may throw or fail, and converts either outcome to a response. */
-    static <T, R> CompletionStage<R> call(
-            KafkaRequest request,
-            Supplier<CompletionStage<T>> operation,
-            Function<T, R> onSuccess,
-            Function<ApiError, R> onError) {
-        return CompletableFuture.completedFuture(operation)
-                .thenCompose(Supplier::get)
-                .handle((result, thrown) ->
-                        thrown == null ? onSuccess.apply(result) : onError.apply(request.error(thrown)));
-    }
-
-    /**
-     * Makes a call for each key, at most {@link #IN_FLIGHT_MAX} at a time, and returns the results in the same order.
-     * The calls that have to wait share one deadline.
-     */
-    static <K, R> CompletionStage<List<R>> each(
-            RequestContext caller, Stream<K> keys, BiFunction<K, RequestContext, CompletionStage<R>> call) {
-        long deadlineNanos = System.nanoTime() + WAITING_TIMEOUT.toNanos();
-        List<K> all = keys.toList();
-        List<CompletableFuture<R>> calls = new ArrayList<>();
-        CompletionStage<Void> done = CompletableFuture.completedFuture(null);
-        for (int from = 0; from < all.size(); from += IN_FLIGHT_MAX) {
-            List<K> part = all.subList(from, Math.min(all.size(), from + IN_FLIGHT_MAX));
-            done = done.thenCompose(previous -> {
-                long remainingMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime());
-                RequestContext context =
-                        calls.isEmpty() ? caller : caller.withTimeoutMillis(Math.max(1, remainingMillis));
-                List<CompletableFuture<R>> started = part.stream()
-                        .map(key -> call.apply(key, context).toCompletableFuture())
-                        .toList();
-                calls.addAll(started);
-                return CompletableFuture.allOf(started.toArray(CompletableFuture<?>[]::new));
-            });
-        }
-        return done.thenApply(
-                last -> calls.stream().map(CompletableFuture::join).toList());
-    }
 
     /**
      * Returns the code for an error of a whole group. Every temporary failure becomes NOT_COORDINATOR, because that is

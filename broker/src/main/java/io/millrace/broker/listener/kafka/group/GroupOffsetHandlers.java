@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.group;
 
-import static io.millrace.broker.listener.kafka.group.GroupCalls.call;
 import static io.millrace.broker.listener.kafka.group.GroupCalls.code;
 import static io.millrace.broker.listener.kafka.group.GroupCalls.orEmpty;
+import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 
 import io.millrace.broker.api.group.GroupOffsetsApi;
 import io.millrace.broker.api.group.GroupOffsetsApi.FetchedPosition;
@@ -12,6 +12,7 @@ import io.millrace.broker.api.group.GroupOffsetsApi.TopicRef;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
@@ -128,7 +129,7 @@ final class GroupOffsetHandlers {
     CompletionStage<OffsetFetchResponseData> fetch(OffsetFetchRequestData data, KafkaRequest request) {
         if (request.version() >= FETCH_BATCH_VERSION) {
             Set<String> seen = new HashSet<>();
-            return GroupCalls.each(
+            return KafkaCalls.each(
                             request.context(),
                             data.groups().stream().filter(group -> seen.add(group.groupId())),
                             (group, caller) -> fetchGroup(group, caller, request))

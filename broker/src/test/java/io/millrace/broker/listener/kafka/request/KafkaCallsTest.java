@@ -1,4 +1,4 @@
-package io.millrace.broker.listener.kafka.group;
+package io.millrace.broker.listener.kafka.request;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class GroupCallsTest {
+class KafkaCallsTest {
     private static final RequestContext CALLER = RequestContext.anonymous(ConnectionId.UNKNOWN);
     private static final List<Integer> KEYS =
             IntStream.range(0, 200_000).boxed().toList();
@@ -20,7 +20,7 @@ class GroupCallsTest {
     @Test
     void fewCallsAreInFlightAndResultsKeepTheirOrder() {
         Deque<Runnable> inFlight = new ArrayDeque<>();
-        var results = GroupCalls.each(
+        var results = KafkaCalls.each(
                 CALLER,
                 KEYS.stream(),
                 (key, caller) -> key < 1_000
@@ -28,7 +28,7 @@ class GroupCallsTest {
                         : CompletableFuture.completedFuture(key));
 
         while (!inFlight.isEmpty()) {
-            assertThat(inFlight.size()).isLessThanOrEqualTo(GroupCalls.IN_FLIGHT_MAX);
+            assertThat(inFlight.size()).isLessThanOrEqualTo(KafkaCalls.IN_FLIGHT_MAX);
             inFlight.removeLast().run();
         }
         assertThat(results).isCompletedWithValue(KEYS);
