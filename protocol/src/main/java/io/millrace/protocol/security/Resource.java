@@ -26,4 +26,8 @@ public record Resource(Type type, String name) {
     public static Resource group(String name) {
         return new Resource(Type.GROUP, name);
     }
+
+    public static Resource transactionalId(String name) {
+        return new Resource(Type.TRANSACTIONAL_ID, name);
+    }
 }

@@ -315,7 +315,7 @@ public final class ErrorDescriptions {
                     .with("group", escape(f.group()))
                     .with("limit", f.limit());
         }
-        return describeAvailabilityError(apiError);
+        return TransactionErrors.describe(apiError).orElseGet(() -> describeAvailabilityError(apiError));
     }
 
     private static ErrorDescription describeAvailabilityError(ApiError apiError) {
@@ -501,7 +501,7 @@ public final class ErrorDescriptions {
         return rejections.build();
     }
 
-    private static ErrorDescription description(Code code, ErrorReason reason, String message) {
+    static ErrorDescription description(Code code, ErrorReason reason, String message) {
         return new ErrorDescription(code, reason, escape(message, TEXT_LENGTH_MAX), Map.of(), NO_RETRY);
     }
 }

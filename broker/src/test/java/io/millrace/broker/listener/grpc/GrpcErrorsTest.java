@@ -383,6 +383,13 @@ class GrpcErrorsTest {
                         false,
                         "group",
                         "limit"),
+row(new ApiError.TransactionFenced("x"), Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED, false, "transactional_id"),
+row(new ApiError.TransactionAborted("x", ApiError.TransactionAborted.Cause.TIMEOUT), Code.ABORTED, ErrorReason.TRANSACTION_ABORTED, false, "transactional_id", "cause"),
+row(new ApiError.InvalidTransactionState("x", "committed"), Code.FAILED_PRECONDITION, ErrorReason.INVALID_TRANSACTION_STATE, false, "transactional_id", "problem"),
+row(new ApiError.UnknownTransactionalId("x"), Code.NOT_FOUND, ErrorReason.UNKNOWN_TRANSACTIONAL_ID, false, "transactional_id"),
+row(new ApiError.ConcurrentTransactions("x"), Code.UNAVAILABLE, ErrorReason.CONCURRENT_TRANSACTIONS, true, "transactional_id"),
+row(new ApiError.TransactionLimitReached("partitions", 7), Code.RESOURCE_EXHAUSTED, ErrorReason.TRANSACTION_LIMIT_REACHED, false, "limit_name", "limit"),
+row(new ApiError.UnstableOffsets("g"), Code.UNAVAILABLE, ErrorReason.UNSTABLE_OFFSETS, true, "group"),
                 row(
                         new ApiError.InternalServerError("a1"),
                         Code.INTERNAL,
