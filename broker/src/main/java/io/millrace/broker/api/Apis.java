@@ -24,6 +24,7 @@ import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.api.security.SecurityApi;
+import io.millrace.broker.api.transaction.TransactionApi;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
@@ -63,6 +64,7 @@ public record Apis(
         ClassicGroupApi classicGroups,
         GroupOffsetsApi groupOffsets,
         ConsumeApi consume,
+        TransactionApi transactions,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
         ClusterApi cluster,
@@ -131,6 +133,7 @@ public record Apis(
                 backend.responseMemory(),
                 leaders,
                 backend.producerIds(),
+                backend.transactions(),
                 timeouts,
                 errors);
         FetchApi fetch = new FetchApi(
@@ -211,6 +214,8 @@ public record Apis(
                 new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),
                 new GroupOffsetsApi(access, backend.topics(), backend.groups(), timeouts),
                 consume,
+                new TransactionApi(
+                        access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
                 admin,
                 clusterAdmin,
                 cluster,

@@ -91,6 +91,22 @@ public final class PartitionGateway {
         return call;
     }
 
+    /**
+     * Counts records that cannot be sent yet as pending.
+     *
+     * @return releases the bytes; calls after the first have no effect
+     * @throws io.millrace.broker.error.ApiException OVERLOADED if too many bytes are pending
+     */
+    public Runnable hold(int bytes) {
+        long bytesMax = pendingBytesMax.getAsLong();
+        if (pendingBytes.addAndGet(bytes) > bytesMax) {
+            pendingBytes.addAndGet(-bytes);
+            throw new ApiError.Overloaded("too many bytes are pending on this broker", bytesMax).asException();
+        }
+        AtomicInteger held = new AtomicInteger(bytes);
+        return () -> pendingBytes.addAndGet(-held.getAndSet(0));
+    }
+
     private void release(AtomicInteger pending, int size) {
         pending.decrementAndGet();
         pendingBytes.addAndGet(-size);

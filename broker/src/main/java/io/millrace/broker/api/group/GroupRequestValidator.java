@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.TreeSet;
 
 /** The checks of the fields of group requests. Each method throws an {@code ApiException} for an invalid value. */
-final class GroupRequestValidator {
+public final class GroupRequestValidator {
     private static final int NAME_LENGTH_MAX = 249;
     private static final int PATTERN_LENGTH_MAX = 1_000;
     private static final int TOPICS_MAX = 1_000;
@@ -73,7 +73,7 @@ final class GroupRequestValidator {
         return millis == 0 ? defaultMillis : millis;
     }
 
-    static void checkName(String field, String name) {
+    public static void checkName(String field, String name) {
         check(!name.isEmpty(), field, "must not be empty");
         checkOptional(field, name);
     }

@@ -11,10 +11,15 @@ import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.api.transaction.TransactionalProducer;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
+import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.broker.coordinator.transaction.state.Participants;
+import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.partition.producer.DuplicateRecord;
@@ -32,7 +37,10 @@ import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -54,6 +62,7 @@ public final class ProduceApi {
     private final ResponseMemoryPool responseMemory;
     private final LeaderHints leaders;
     private final ProducerIdManager producerIds;
+    private final TransactionCoordinatorClient transactions;
     private final RequestTimeouts timeouts;
     private final ExceptionMapper exceptionMapper;
 
@@ -72,6 +81,7 @@ public final class ProduceApi {
             ResponseMemoryPool responseMemory,
             LeaderHints leaders,
             ProducerIdManager producerIds,
+            TransactionCoordinatorClient transactions,
             RequestTimeouts timeouts,
             ExceptionMapper exceptionMapper) {
         this.access = access;
@@ -83,6 +93,7 @@ public final class ProduceApi {
         this.responseMemory = responseMemory;
         this.leaders = leaders;
         this.producerIds = producerIds;
+        this.transactions = transactions;
         this.timeouts = timeouts;
         this.exceptionMapper = exceptionMapper;
     }
@@ -100,8 +111,13 @@ public final class ProduceApi {
     /** Writes one request. The response is charged to the context's account until that is closed. */
     public CompletionStage<ProduceResponse> produce(ProduceRequest request, WriteContext context) {
         ResponseMemoryPool.Reservation reservation = context.newReservation();
-        return reservation.releaseOnFailure(
-                () -> produce(request, timeouts.timeoutMillis(context.caller()), context, reservation, false));
+        return reservation.releaseOnFailure(() -> produce(
+                request,
+                timeouts.timeoutMillis(context.caller()),
+                context,
+                reservation,
+                false,
+                transactionOf(request)));
     }
 
     /**
@@ -118,7 +134,8 @@ public final class ProduceApi {
                             timeouts.timeoutMillisOf(request.getTimeoutMillis()),
                             context,
                             reservation,
-                            false)
+                            false,
+                            transactionOf(request.getRequest()))
                     .handle((response, thrown) -> thrown == null
                             ? streamResponse(id).setResponse(response).build()
                             : rejection(id, thrown, reservation))
@@ -143,6 +160,17 @@ public final class ProduceApi {
      */
     public CompletionStage<Written> produceAsLeader(
             String topic, int partition, Bytes batches, RequestContext caller, WriteContext context) {
+        return produceAsLeader(topic, partition, batches, caller, context, Optional.empty());
+    }
+
+    /** Like the method without a transaction. The batch must be transactional exactly if there is one. */
+    public CompletionStage<Written> produceAsLeader(
+            String topic,
+            int partition,
+            Bytes batches,
+            RequestContext caller,
+            WriteContext context,
+            Optional<TransactionalWrite> transaction) {
         ProduceRequest request = ProduceRequest.newBuilder()
                 .setTopic(topic)
                 .setPartition(partition)
@@ -153,7 +181,7 @@ public final class ProduceApi {
                 .track(
                         new SequenceGaps.Key(topic, partition),
                         batches,
-                        () -> produce(request, timeouts.timeoutMillis(caller), context, reservation, true))
+                        () -> produce(request, timeouts.timeoutMillis(caller), context, reservation, true, transaction))
                 .whenComplete((response, thrown) -> reservation.release())
                 .thenApply(response -> {
                     RecordBatch first = RecordBatch.at(batches, 0); // the validator has set the time in place
@@ -186,19 +214,35 @@ public final class ProduceApi {
             long timeoutMillis,
             WriteContext context,
             ResponseMemoryPool.Reservation reservation,
-            boolean asLeader) {
-        access.require(context.caller(), Operation.WRITE, Resource.topic(request.getTopic()));
+            boolean asLeader,
+            Optional<TransactionalWrite> transaction) {
+        authorize(request, transaction, context.caller());
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         Throttle throttle = quota.of(context.caller().principal());
         if (throttle == null) {
-            return write(request, deadlineMillis, context, reservation, asLeader);
+            return write(request, deadlineMillis, context, reservation, asLeader, transaction);
         }
         return ThrottledWrite.start(throttle, request, timeoutMillis, context, delayed -> {
             if (delayed) { // the caller may have lost access in the meantime
-                access.require(context.caller(), Operation.WRITE, Resource.topic(request.getTopic()));
+                authorize(request, transaction, context.caller());
             }
-            return write(request, deadlineMillis, context, reservation, asLeader);
+            return write(request, deadlineMillis, context, reservation, asLeader, transaction);
         });
+    }
+
+    private static Optional<TransactionalWrite> transactionOf(ProduceRequest request) {
+        return request.hasTransaction()
+                ? Optional.of(new TransactionalWrite(request.getTransaction().getTransactionalId(), true))
+                : Optional.empty();
+    }
+
+    private void authorize(ProduceRequest request, Optional<TransactionalWrite> transaction, RequestContext caller) {
+        if (transaction.isPresent()) {
+            String id = transaction.get().transactionalId();
+            access.require(caller, Operation.WRITE, Resource.transactionalId(id));
+            TransactionalProducer.checkId(id);
+        }
+        access.require(caller, Operation.WRITE, Resource.topic(request.getTopic()));
     }
 
     /** Reserves the response's memory before writing, because the request cannot be rejected afterwards. */
@@ -207,18 +251,40 @@ public final class ProduceApi {
             long deadlineMillis,
             WriteContext context,
             ResponseMemoryPool.Reservation reservation,
-            boolean asLeader) {
-        ProduceValidator.ValidatedProduce accepted = validator.validate(request, asLeader);
+            boolean asLeader,
+            Optional<TransactionalWrite> transaction) {
+        ProduceValidator.ValidatedProduce accepted = validator.validate(request, asLeader, transaction.isPresent());
         reserveIfLarge(reservation, accepted.responseBytesMax());
         PartitionRequest.Produce produce = accepted.produce();
-        return produce == null
-                ? CompletableFuture.completedFuture(nothingWritten(accepted))
-                : context.send(
-                                accepted.target(),
-                                produce,
-                                deadlineMillis,
-                                asLeader ? OptionalInt.of(leaders.broker()) : OptionalInt.empty())
-                        .thenApply(reply -> produced(accepted, reply));
+        if (produce == null) {
+            return CompletableFuture.completedFuture(nothingWritten(accepted));
+        }
+        PartitionTarget target = accepted.target();
+        OptionalInt requiredLeader = asLeader ? OptionalInt.of(leaders.broker()) : OptionalInt.empty();
+        CompletionStage<PartitionReply> response;
+        if (transaction.isPresent()) {
+            ProducerIdentity producer = accepted.producer().orElseThrow();
+            response = context.sendInTransaction(
+                    target,
+                    produce,
+                    deadlineMillis,
+                    requiredLeader,
+                    transaction.get(),
+                    producer,
+                    () -> transactionNumber(transaction.get(), producer, target, deadlineMillis));
+        } else {
+            response = context.send(target, produce, deadlineMillis, requiredLeader);
+        }
+        return response.thenApply(reply -> produced(accepted, reply));
+    }
+
+    /** The coordinator also checks that the producer id belongs to the transactional id, which was authorized. */
+    private CompletionStage<Long> transactionNumber(
+            TransactionalWrite transaction, ProducerIdentity producer, PartitionTarget target, long deadlineMillis) {
+        Participants partition = new Participants(new TreeSet<>(Set.of(target.key())), new TreeSet<>());
+        return transaction.addPartition()
+                ? transactions.add(transaction.transactionalId(), producer, partition, deadlineMillis)
+                : transactions.verify(transaction.transactionalId(), producer, partition, deadlineMillis);
     }
 
     /**

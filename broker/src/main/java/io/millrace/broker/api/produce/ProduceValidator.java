@@ -2,6 +2,8 @@ package io.millrace.broker.api.produce;
 
 import com.google.protobuf.ByteString;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.transaction.TransactionalProducer;
+import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
@@ -27,6 +29,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -76,13 +79,15 @@ public final class ProduceValidator {
      *
      * @param produce the request for the partition, or null if no message is valid
      * @param resultPerMessage whether the response has a result for each message
+     * @param producer the producer of a transactional request that has a valid message
      */
     record ValidatedProduce(
             TopicSettings settings,
             PartitionTarget target,
             PartitionRequest.@Nullable Produce produce,
             ValidationResults messages,
-            boolean resultPerMessage) {
+            boolean resultPerMessage,
+            Optional<ProducerIdentity> producer) {
         /**
          * Returns the approximate maximum heap size of the response. With small records, it is many times the size of
          * the request.
@@ -104,6 +109,11 @@ public final class ProduceValidator {
 
     /** Like {@link #validate(ProduceRequest)}, and can correct the maximum timestamp of encoded batches. */
     ValidatedProduce validate(ProduceRequest request, boolean repairTimestamps) {
+        return validate(request, repairTimestamps, request.hasTransaction());
+    }
+
+    /** @param transactional true if the request has a transaction, or if its caller has named a transactional id */
+    ValidatedProduce validate(ProduceRequest request, boolean repairTimestamps, boolean transactional) {
         if (TopicName.isInternal(request.getTopic())) {
             throw new ApiError.InvalidRequest("topic", "clients cannot write to internal topics").asException();
         }
@@ -114,7 +124,7 @@ public final class ProduceValidator {
         TopicSettings settings = settingsCache.of(topic);
         return switch (request.getPayloadCase()) {
             case RECORDS -> validateRecords(topic, settings, request);
-            case RECORD_BATCHES -> validateBatches(topic, settings, request, repairTimestamps);
+            case RECORD_BATCHES -> validateBatches(topic, settings, request, repairTimestamps, transactional);
             case PAYLOAD_NOT_SET -> throw new ApiError.EmptyBatch().asException();
         };
     }
@@ -139,11 +149,15 @@ public final class ProduceValidator {
             messages.requireAllValid();
         }
         PartitionRequest.Produce produce = null;
+        Optional<ProducerIdentity> producer = Optional.empty();
         if (messages.recordCount() > 0) {
             Bytes bytes = valid.get();
             Payload batches = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
             Payload hashes = Payload.EMPTY;
-            if (settings.deduplication().isPresent()) {
+            RecordBatch first = RecordBatch.at(bytes, 0);
+            if (first.isTransactional()) { // not deduplicated, because an aborted record must not suppress its retry
+                producer = Optional.of(new ProducerIdentity(first.producerId(), first.producerEpoch()));
+            } else if (settings.deduplication().isPresent()) {
                 // A batch is re-encoded when duplicates are removed, and may then compress less well.
                 long size = Math.max(bytes.size(), plainBytes) + ContentHashes.sizeBytes(messages.recordCount());
                 if (size > requestBytesMax) { // it would exceed the replication message limit
@@ -159,7 +173,8 @@ public final class ProduceValidator {
             }
             produce = new PartitionRequest.Produce(batches, messages.recordCount(), hashes);
         }
-        return new ValidatedProduce(settings, target, produce, messages, isPartial(request) || request.hasRecords());
+        return new ValidatedProduce(
+                settings, target, produce, messages, isPartial(request) || request.hasRecords(), producer);
     }
 
     // Plain records.
@@ -173,6 +188,10 @@ public final class ProduceValidator {
                 topic, request.hasPartition() ? request.getPartition() : choosePartition(topic, records.get(0)));
         long now = wallClockMillis.getAsLong();
         RecordBatchBuilder builder = new RecordBatchBuilder(requestBytesMax);
+        if (request.hasTransaction()) {
+            TransactionalProducer producer = TransactionalProducer.of(request.getTransaction());
+            builder.transactional(producer.producerId(), producer.epoch(), RecordBatch.NO_SEQUENCE);
+        }
         ValidationResults messages = new ValidationResults();
         int largest = messageBytesMax(settings);
         RecordRules rules = new RecordRules(settings, now);
@@ -236,7 +255,11 @@ public final class ProduceValidator {
     // Encoded batches.
 
     private ValidatedProduce validateBatches(
-            TopicMetadata topic, TopicSettings settings, ProduceRequest request, boolean repairTimestamps) {
+            TopicMetadata topic,
+            TopicSettings settings,
+            ProduceRequest request,
+            boolean repairTimestamps,
+            boolean transactional) {
         if (!request.hasPartition()) {
             throw new ApiError.InvalidRequest("partition", "is required for encoded batches").asException();
         }
@@ -250,7 +273,12 @@ public final class ProduceValidator {
         }
         Bytes batches = ByteStrings.takeOwnership(bytes);
         ValidationResults messages = new ValidationResults();
-        ValidBatches valid = check(batches, settings, messages, repairTimestamps);
+        ValidBatches valid = check(
+                batches,
+                settings,
+                messages,
+                repairTimestamps,
+                batch -> checkTransaction(batch, request, transactional));
         return buildResult(
                 settings, target, request, messages, valid.plainBytes(), () -> concatenated(batches, valid.batches()));
     }
@@ -268,7 +296,11 @@ public final class ProduceValidator {
      * located.
      */
     private ValidBatches check(
-            Bytes batches, TopicSettings settings, ValidationResults messages, boolean repairTimestamps) {
+            Bytes batches,
+            TopicSettings settings,
+            ValidationResults messages,
+            boolean repairTimestamps,
+            Function<RecordBatch, Optional<ApiError>> transactionRules) {
         List<RecordBatch> valid = new ArrayList<>();
         long plainBytes = 0;
         long now = wallClockMillis.getAsLong();
@@ -292,7 +324,9 @@ public final class ProduceValidator {
                             ? batch.validateRecordsAndRepairMaxTimestamp(decompressedBytesLeft)
                             : batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
-                    problem = checkBatch(batch, sizes.largest(), settings)
+                    problem = transactionRules
+                            .apply(batch)
+                            .or(() -> checkBatch(batch, sizes.largest(), settings))
                             .or(() -> rules.check(batch, decompressedBytesMax));
                     plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.total() : 0;
                 } catch (CorruptRecordBatchException e) {
@@ -318,16 +352,39 @@ public final class ProduceValidator {
         return new ValidBatches(valid, plainBytes);
     }
 
+    /** Checks that a client's batch matches the transaction of its request. */
+    private static Optional<ApiError> checkTransaction(
+            RecordBatch batch, ProduceRequest request, boolean transactional) {
+        if (batch.isControl()) {
+            return invalidBatch("control batches are not accepted");
+        } else if (batch.isTransactional() != transactional) {
+            return invalidBatch(
+                    transactional
+                            ? "a batch in a transaction must have the transactional attribute"
+                            : "a transactional batch is accepted only in a request that names its transaction");
+        } else if (!transactional) {
+            return Optional.empty();
+        } else if (!batch.hasProducer() || batch.producerEpoch() < 0 || batch.baseSequence() < 0) {
+            return invalidBatch("a transactional batch must have a producer id, an epoch and a sequence number");
+        } else if (request.hasTransaction()
+                && (batch.producerId() != request.getTransaction().getProducerId()
+                        || batch.producerEpoch() != request.getTransaction().getProducerEpoch())) {
+            return invalidBatch("the batch's producer id " + batch.producerId() + " and epoch " + batch.producerEpoch()
+                    + " must be those of the transaction");
+        }
+        return Optional.empty();
+    }
+
+    private static Optional<ApiError> invalidBatch(String problem) {
+        return Optional.of(new ApiError.InvalidRequest("record_batches", problem));
+    }
+
     /**
      * Checks a batch against the topic's settings.
      *
      * @param largest the size of its largest record
      */
     private Optional<ApiError> checkBatch(RecordBatch batch, int largest, TopicSettings settings) {
-        if (batch.isControl() || batch.isTransactional()) {
-            return Optional.of(new ApiError.InvalidRequest(
-                    "record_batches", "transactional and control batches are not accepted"));
-        }
         if (!settings.compression().allows(batch.compression())) {
             return Optional.of(new ApiError.CompressionNotAllowed(batch.compression(), settings.compression()));
         }

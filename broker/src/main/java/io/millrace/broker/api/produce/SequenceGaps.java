@@ -101,6 +101,8 @@ final class SequenceGaps {
         return error instanceof ApiError.NoLeader
                 || error instanceof ApiError.OutcomeUnknown
                 || error instanceof ApiError.Overloaded
+                || error instanceof ApiError.CoordinatorUnavailable
+                || error instanceof ApiError.ConcurrentTransactions
                 || error instanceof ApiError.QuotaExceeded
                 || error instanceof ApiError.RequestTimedOut
                 || error instanceof ApiError.NotEnoughReplicas

@@ -3,15 +3,20 @@ package io.millrace.broker.api.produce;
 import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 
 /** The writes of one client call. It keeps them within the connection's request and response memory. Thread-safe. */
 public final class WriteContext {
@@ -21,6 +26,7 @@ public final class WriteContext {
     private final ResponseMemoryPool.Account responseMemory;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
     private final SequenceGaps sequenceGaps = new SequenceGaps();
+    private final TransactionNumbers transactionNumbers;
 
     /**
      * Creates a context.
@@ -36,6 +42,7 @@ public final class WriteContext {
         this.gateway = gateway;
         this.pending = pending;
         this.responseMemory = responseMemory;
+        this.transactionNumbers = new TransactionNumbers(gateway::nowMillis);
     }
 
     RequestContext caller() {
@@ -70,12 +77,53 @@ public final class WriteContext {
             PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis, OptionalInt requiredLeader) {
         int bytes = produce.sizeBytes();
         pending.reserve(responseMemory.connection(), bytes);
+        return dispatch(target, produce, deadlineMillis, requiredLeader)
+                .whenComplete((reply, thrown) -> pending.release(responseMemory.connection(), bytes));
+    }
+
+    /**
+     * Sends a transactional produce request once its transaction number is known. The records count against the
+     * connection's and the broker's limits while they wait.
+     *
+     * @param coordinator requests the number from the coordinator
+     */
+    CompletionStage<PartitionReply> sendInTransaction(
+            PartitionTarget target,
+            PartitionRequest.Produce produce,
+            long deadlineMillis,
+            OptionalInt requiredLeader,
+            TransactionalWrite transaction,
+            ProducerIdentity producer,
+            Supplier<CompletionStage<Long>> coordinator) {
+        int bytes = produce.sizeBytes();
+        Runnable stopWaiting = gateway.hold(bytes);
+        try {
+            pending.reserve(responseMemory.connection(), bytes);
+        } catch (ApiException full) {
+            stopWaiting.run();
+            throw full;
+        }
+        return transactionNumbers
+                .write(new TransactionNumbers.Key(transaction, target.key()), producer, coordinator, number -> {
+                    stopWaiting.run();
+                    if (isClosed()) {
+                        throw new CancellationException("the call has ended");
+                    }
+                    PartitionRequest.Produce numbered = new PartitionRequest.Produce(
+                            produce.batches(), produce.recordCount(), Payload.EMPTY, number);
+                    return dispatch(target, numbered, deadlineMillis, requiredLeader);
+                })
+                .whenComplete((reply, thrown) -> {
+                    stopWaiting.run();
+                    pending.release(responseMemory.connection(), bytes);
+                });
+    }
+
+    private CompletionStage<PartitionReply> dispatch(
+            PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis, OptionalInt requiredLeader) {
         PartitionCall call = gateway.send(target, produce, deadlineMillis, requiredLeader);
         inFlight.add(call);
-        return call.response().whenComplete((reply, thrown) -> {
-            inFlight.remove(call);
-            pending.release(responseMemory.connection(), bytes);
-        });
+        return call.response().whenComplete((reply, thrown) -> inFlight.remove(call));
     }
 
     /** Releases the memory and cancels all requests in flight, because the call has ended. */

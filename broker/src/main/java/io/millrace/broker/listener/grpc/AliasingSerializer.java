@@ -13,6 +13,7 @@ import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.SecurityService;
+import io.millrace.protocol.v1.TransactionService;
 import java.lang.reflect.Field;
 import java.lang.reflect.ParameterizedType;
 import java.nio.ByteBuffer;
@@ -40,6 +41,7 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
                         ClusterService.Serializers.class,
                         AdminService.Serializers.class,
                         GroupService.Serializers.class,
+                        TransactionService.Serializers.class,
                         SecurityService.Serializers.class)
                 .flatMap(serializers -> Stream.of(serializers.getFields()))
                 .filter(field -> field.getName().endsWith("RequestSerializer"))

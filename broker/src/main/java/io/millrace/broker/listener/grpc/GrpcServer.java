@@ -25,6 +25,8 @@ import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.TransactionService;
+import io.millrace.protocol.v1.TransactionServicePowerApiHandlerFactory;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import io.netty.util.concurrent.DefaultThreadFactory;
@@ -76,6 +78,7 @@ public final class GrpcServer implements ClientProtocol {
                         ClusterService.name,
                         AdminService.name,
                         GroupService.name,
+                        TransactionService.name,
                         SecurityService.name));
 
         List<GrpcMethod> methods = new ArrayList<>();
@@ -93,6 +96,10 @@ public final class GrpcServer implements ClientProtocol {
                 GroupServicePowerApiHandlerFactory.create(
                         new GroupGrpcService(apis.groups(), consume, accounts), errors, system)));
         methods.addAll(methodsOf(
+                TransactionService.description,
+                TransactionServicePowerApiHandlerFactory.create(
+                        new TransactionGrpcService(apis.transactions()), errors, system)));
+        methods.addAll(methodsOf(
                 SecurityService.description,
                 SecurityServicePowerApiHandlerFactory.create(
                         new SecurityGrpcService(apis.security()), errors, system)));
@@ -103,6 +110,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(ClusterService.description),
                         descriptorOf(AdminService.description),
                         descriptorOf(GroupService.description),
+                        descriptorOf(TransactionService.description),
                         descriptorOf(SecurityService.description),
                         HealthGrpcService.SERVICE),
                 errors,
