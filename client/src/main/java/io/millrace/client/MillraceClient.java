@@ -15,6 +15,7 @@ import io.millrace.client.common.TlsSettings;
 import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
@@ -28,12 +29,17 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.producer.DefaultProducer;
+import io.millrace.client.internal.producer.DefaultTransactionalProcessor;
+import io.millrace.client.internal.producer.DefaultTransactionalProducer;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.SystemTimers;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.TransactionSettings;
+import io.millrace.client.producer.TransactionalProcessor;
+import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.producer.TypedProducer;
 import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.Serializer;
@@ -74,6 +80,8 @@ public final class MillraceClient implements AutoCloseable {
     private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
 
     private final Set<DefaultConsumer> consumers = ConcurrentHashMap.newKeySet();
+    private final Set<DefaultTransactionalProducer> transactionalProducers = ConcurrentHashMap.newKeySet();
+    private final Set<DefaultTransactionalProcessor> processors = ConcurrentHashMap.newKeySet();
 
     /** Tests call this directly to supply their own channels, clock and random numbers. */
     MillraceClient(
@@ -121,7 +129,7 @@ public final class MillraceClient implements AutoCloseable {
      */
     public Producer newProducer(ProducerSettings producerSettings) {
         DefaultProducer producer =
-                new DefaultProducer(producerSettings, settings, caller, timers, random, producers::remove);
+                new DefaultProducer(producerSettings, settings, caller, timers, random, null, producers::remove);
         producers.add(producer);
         return producer;
     }
@@ -152,6 +160,77 @@ public final class MillraceClient implements AutoCloseable {
     public <K, V> TypedProducer<K, V> newProducer(
             ProducerSettings producerSettings, Serializer<K> keySerializer, Serializer<V> valueSerializer) {
         return new TypedProducer<>(newProducer(producerSettings), keySerializer, valueSerializer);
+    }
+
+    /**
+     * Creates a transactional producer with {@link TransactionSettings#DEFAULT}.
+     *
+     * @param transactionalId see {@link #transactionalProducer(String, TransactionSettings)}
+     * @return a producer of raw bytes
+     */
+    public TransactionalProducer transactionalProducer(String transactionalId) {
+        return transactionalProducer(transactionalId, TransactionSettings.DEFAULT);
+    }
+
+    /**
+     * Creates a transactional producer. The client holds the producer until one of the two is closed.
+     *
+     * @param transactionalId a name of 1 to 255 bytes that is unique to this instance of the application, and stays the
+     *     same across its restarts
+     * @param transactionSettings the transaction timeout and the producer's settings
+     * @return a producer of raw bytes, which a {@link TypedProducer} can wrap
+     */
+    public TransactionalProducer transactionalProducer(
+            String transactionalId, TransactionSettings transactionSettings) {
+        DefaultTransactionalProducer producer = new DefaultTransactionalProducer(
+                transactionalId, transactionSettings, settings, caller, timers, random, transactionalProducers::remove);
+        transactionalProducers.add(producer);
+        return producer;
+    }
+
+    /**
+     * Creates an exactly-once processor with {@link TransactionSettings#DEFAULT}.
+     *
+     * @param transactionalId see {@link #transactionalProducer(String, TransactionSettings)}
+     * @param consumerSettings the consumer's settings, which must have a group; automatic commits are turned off
+     * @param topics the topics to consume
+     * @return a processor, which does nothing until it runs
+     * @throws IllegalArgumentException if the settings have no group
+     */
+    public TransactionalProcessor transactionalProcessor(
+            String transactionalId, ConsumerSettings consumerSettings, List<String> topics) {
+        return transactionalProcessor(transactionalId, consumerSettings, topics, TransactionSettings.DEFAULT);
+    }
+
+    /**
+     * Creates an exactly-once processor. The client holds the processor until one of the two is closed.
+     *
+     * @param transactionalId see {@link #transactionalProducer(String, TransactionSettings)}
+     * @param consumerSettings the consumer's settings, which must have a group; automatic commits are turned off
+     * @param topics the topics to consume
+     * @param transactionSettings the transaction timeout and the producer's settings
+     * @return a processor, which does nothing until it runs
+     * @throws IllegalArgumentException if the settings have no group
+     */
+    public TransactionalProcessor transactionalProcessor(
+            String transactionalId,
+            ConsumerSettings consumerSettings,
+            List<String> topics,
+            TransactionSettings transactionSettings) {
+        GroupSettings group = consumerSettings.group();
+        if (group == null) {
+            throw new IllegalArgumentException("A processor needs a group. Set one with ConsumerSettings.withGroup()");
+        }
+        DefaultTransactionalProcessor processor = new DefaultTransactionalProcessor(
+                newConsumer(consumerSettings.withGroup(group.withAutoCommitInterval(Duration.ZERO))),
+                transactionalProducer(transactionalId, transactionSettings),
+                List.copyOf(topics),
+                settings.retryPolicy(),
+                timers,
+                random,
+                processors::remove);
+        processors.add(processor);
+        return processor;
     }
 
     /**
@@ -254,7 +333,7 @@ public final class MillraceClient implements AutoCloseable {
 
     /**
      * Closes the consumers, then the producers, then the connections. The producers first wait until their records are
-     * acknowledged or have failed. Other calls in progress fail with CLOSED.
+     * acknowledged or have failed. Open transactions are aborted. Other calls in progress fail with CLOSED.
      *
      * @throws IllegalStateException if called from a send callback or a record handler
      */
@@ -262,7 +341,11 @@ public final class MillraceClient implements AutoCloseable {
     public void close() {
         consumers.forEach(DefaultConsumer::checkNotInHandler);
         producers.forEach(DefaultProducer::checkNotInCallback);
+        processors.forEach(DefaultTransactionalProcessor::checkNotInHandler);
+        transactionalProducers.forEach(DefaultTransactionalProducer::checkNotInCallback);
         List<Runnable> steps = new ArrayList<>();
+        processors.forEach(processor -> steps.add(processor::close));
+        transactionalProducers.forEach(producer -> steps.add(producer::close));
         consumers.forEach(consumer -> steps.add(consumer::close));
         producers.forEach(producer -> steps.add(producer::close));
         steps.add(caller::close);

@@ -175,7 +175,8 @@ public final class FakeBroker {
                     FakePartition partition = cluster.leaderOf(id, request.getTopic(), request.getPartition());
                     ListOffsetsResponse.Builder response = ListOffsetsResponse.newBuilder()
                             .setEarliest(partition.startOffset)
-                            .setLatest(partition.records.size());
+                            .setLatest(partition.records.size())
+                            .setLastStableOffset(partition.records.size());
                     if (request.hasTimestampMillis()) {
                         partition.records.stream()
                                 .filter(record -> record.timestampMillis() >= request.getTimestampMillis())

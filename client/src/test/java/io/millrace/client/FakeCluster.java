@@ -426,7 +426,8 @@ public final class FakeCluster implements AutoCloseable {
                 .setPartition(request.getPartition())
                 .setRecordBatches(out.toByteString())
                 .setLogStartOffset(partition.startOffset)
-                .setHighWatermark(end);
+                .setHighWatermark(end)
+                .setLastStableOffset(end);
     }
 
     /** Fails all further requests for a producer id. */

@@ -41,7 +41,8 @@ public enum ErrorCode {
     UNKNOWN_PRODUCER(Effect.REFUSED),
     /**
      * The producer has already used a higher epoch in this partition. Metadata: {@code topic}, {@code partition},
-     * {@code producer_id}, {@code epoch}, {@code current_epoch}.
+     * {@code producer_id}, {@code epoch}, {@code current_epoch}. For a transactional producer: another producer has
+     * taken over the transactional id. Metadata: {@code transactional_id}.
      */
     PRODUCER_FENCED(Effect.REFUSED),
     /**
@@ -174,6 +175,21 @@ public enum ErrorCode {
     USER_ALREADY_EXISTS(Effect.REFUSED),
     /** The change would leave no super user. Metadata: {@code user}. */
     LAST_SUPER_USER(Effect.REFUSED),
+    /**
+     * The transaction was aborted, and none of its records or offsets will become visible. Metadata:
+     * {@code transactional_id}, {@code cause}.
+     */
+    TRANSACTION_ABORTED(Effect.REFUSED),
+    /** The transaction's state does not allow the request. Metadata: {@code transactional_id}, {@code problem}. */
+    INVALID_TRANSACTION_STATE(Effect.REFUSED),
+    /** The transactional id was never used or has expired. Metadata: {@code transactional_id}. */
+    UNKNOWN_TRANSACTIONAL_ID(Effect.REFUSED),
+    /** The previous transaction is still being completed. Metadata: {@code transactional_id}. */
+    CONCURRENT_TRANSACTIONS(Effect.NOT_APPLIED),
+    /** A limit on transactions has been reached. Metadata: {@code limit_name}, {@code limit}. */
+    TRANSACTION_LIMIT_REACHED(Effect.REFUSED),
+    /** An open transaction has an offset for one of the partitions. Metadata: {@code group}. */
+    UNSTABLE_OFFSETS(Effect.NOT_APPLIED),
 
     /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
     CONNECTION_FAILED(Effect.NOT_APPLIED),
@@ -199,6 +215,11 @@ public enum ErrorCode {
      * The record was not written because another record of its atomic batch is invalid. Metadata: {@code record_index}.
      */
     BATCH_ABORTED(Effect.REFUSED),
+    /**
+     * The transaction cannot commit because one of its operations has failed, and must be aborted. The exception's
+     * cause is that failure. Metadata: {@code transactional_id}.
+     */
+    TRANSACTION_ABORTABLE(Effect.REFUSED),
     /** The library of a compression codec cannot be loaded in this process. The records themselves are intact. */
     COMPRESSION_UNAVAILABLE(Effect.REFUSED),
     /** The client or the producer was closed before the operation completed. */

@@ -157,6 +157,17 @@ public interface Consumer extends AutoCloseable {
     Optional<String> memberId();
 
     /**
+     * Returns the membership under which the polled records were read, for {@code TransactionalProducer.sendOffsets}.
+     * Call it after the poll that returned the records, and before the next one.
+     *
+     * @return the group, member id and member epoch
+     * @throws IllegalStateException if the settings have no group, or have automatic commits, which would commit the
+     *     offsets of aborted transactions
+     * @throws MillraceException UNKNOWN_MEMBER if the consumer is subscribed but has never had a partition
+     */
+    GroupMetadata groupMetadata();
+
+    /**
      * Returns the partitions that this consumer currently reads.
      *
      * @return an immutable snapshot
@@ -348,11 +359,12 @@ public interface Consumer extends AutoCloseable {
     void commitAsync(Map<TopicPartition, OffsetAndMetadata> offsets, CommitCallback callback);
 
     /**
-     * Fetches the group's committed offsets. Blocks.
+     * Fetches the group's committed offsets. Blocks, also while an open transaction has an offset for one of them.
      *
      * @param partitions the partitions to look up; they need not be assigned
      * @return the offsets and their metadata; partitions without a commit are omitted
-     * @throws MillraceException COORDINATOR_UNAVAILABLE or a connection error after the client's timeout
+     * @throws MillraceException COORDINATOR_UNAVAILABLE, UNSTABLE_OFFSETS or a connection error after the client's
+     *     timeout
      * @throws IllegalStateException if the settings have no group
      */
     Map<TopicPartition, OffsetAndMetadata> committed(Collection<TopicPartition> partitions);

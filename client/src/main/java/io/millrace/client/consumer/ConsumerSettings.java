@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  *     {@link OffsetResetStrategy#EARLIEST}
  * @param followerRead whether the consumer may fetch from followers. It prefers replicas in the client's rack. Follower
  *     reads take load off the leaders, but lag a few milliseconds behind. Default: false
+ * @param isolationLevel which records of transactions to read. Default: {@link IsolationLevel#READ_COMMITTED}
  * @param group the consumer group to join or to commit offsets to, or null for none. Default: null
  */
 public record ConsumerSettings(
@@ -34,6 +35,7 @@ public record ConsumerSettings(
         int pollRecordsMax,
         OffsetResetStrategy autoOffsetReset,
         boolean followerRead,
+        IsolationLevel isolationLevel,
         @Nullable GroupSettings group) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
@@ -42,7 +44,16 @@ public record ConsumerSettings(
      * wait of 5 s and 1,000 records per poll. Reads from leaders and starts at the earliest offset.
      */
     public static final ConsumerSettings DEFAULT = new ConsumerSettings(
-            1, 1 << 20, 4 << 20, 64 << 20, Duration.ofSeconds(5), 1_000, OffsetResetStrategy.EARLIEST, false, null);
+            1,
+            1 << 20,
+            4 << 20,
+            64 << 20,
+            Duration.ofSeconds(5),
+            1_000,
+            OffsetResetStrategy.EARLIEST,
+            false,
+            IsolationLevel.READ_COMMITTED,
+            null);
 
     /**
      * Creates validated settings.
@@ -55,6 +66,7 @@ public record ConsumerSettings(
      * @param pollRecordsMax the maximum number of records returned by one {@link Consumer#poll}
      * @param autoOffsetReset where to start in a partition without a valid position
      * @param followerRead whether the consumer may fetch from followers
+     * @param isolationLevel which records of transactions to read
      * @param group the consumer group to join or to commit offsets to, or null for none
      * @throws IllegalArgumentException if a value is out of range
      */
@@ -93,6 +105,7 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 autoOffsetReset,
                 followerRead,
+                isolationLevel,
                 group);
     }
 
@@ -113,6 +126,7 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 autoOffsetReset,
                 followerRead,
+                isolationLevel,
                 group);
     }
 
@@ -133,6 +147,7 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 autoOffsetReset,
                 followerRead,
+                isolationLevel,
                 group);
     }
 
@@ -153,6 +168,7 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 autoOffsetReset,
                 followerRead,
+                isolationLevel,
                 group);
     }
 
@@ -173,6 +189,7 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 autoOffsetReset,
                 followerRead,
+                isolationLevel,
                 group);
     }
 
@@ -193,6 +210,7 @@ public record ConsumerSettings(
                 newPollRecordsMax,
                 autoOffsetReset,
                 followerRead,
+                isolationLevel,
                 group);
     }
 
@@ -212,6 +230,7 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 newAutoOffsetReset,
                 followerRead,
+                isolationLevel,
                 group);
     }
 
@@ -231,6 +250,27 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 autoOffsetReset,
                 newFollowerRead,
+                isolationLevel,
+                group);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #isolationLevel}.
+     *
+     * @param newIsolationLevel which records of transactions to read
+     * @return the modified copy
+     */
+    public ConsumerSettings withIsolationLevel(IsolationLevel newIsolationLevel) {
+        return new ConsumerSettings(
+                fetchBytesMin,
+                fetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                autoOffsetReset,
+                followerRead,
+                newIsolationLevel,
                 group);
     }
 
@@ -250,6 +290,7 @@ public record ConsumerSettings(
                 pollRecordsMax,
                 autoOffsetReset,
                 followerRead,
+                isolationLevel,
                 newGroup);
     }
 

@@ -14,8 +14,15 @@ import java.time.Duration;
  *     Default: false
  * @param linearizable whether the response must reflect every write that was acknowledged before the fetch started. The
  *     replica first confirms this with a quorum (ReadIndex, §6.4 of Ongaro's dissertation). Default: false
+ * @param isolationLevel which records of transactions to return. Default: {@link IsolationLevel#READ_COMMITTED}
  */
-public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean followerRead, boolean linearizable) {
+public record FetchOptions(
+        int bytesMax,
+        int bytesMin,
+        Duration waitMax,
+        boolean followerRead,
+        boolean linearizable,
+        IsolationLevel isolationLevel) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
     /** The default options: fetch up to 1 MiB from the leader, and wait up to 500 ms for the first byte. */
@@ -29,6 +36,7 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @param waitMax how long the broker waits for {@code bytesMin} bytes
      * @param followerRead whether a follower may serve the fetch
      * @param linearizable whether the response must reflect every write that was acknowledged before the fetch started
+     * @param isolationLevel which records of transactions to return
      * @throws IllegalArgumentException if a value is out of range
      */
     public FetchOptions {
@@ -50,7 +58,7 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @throws IllegalArgumentException if a value is out of range
      */
     public FetchOptions(int bytesMax, int bytesMin, Duration waitMax) {
-        this(bytesMax, bytesMin, waitMax, false, false);
+        this(bytesMax, bytesMin, waitMax, false, false, IsolationLevel.READ_COMMITTED);
     }
 
     /**
@@ -61,7 +69,7 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @throws IllegalArgumentException if the value is out of range
      */
     public FetchOptions withBytesMax(int newBytesMax) {
-        return new FetchOptions(newBytesMax, bytesMin, waitMax, followerRead, linearizable);
+        return new FetchOptions(newBytesMax, bytesMin, waitMax, followerRead, linearizable, isolationLevel);
     }
 
     /**
@@ -72,7 +80,7 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @throws IllegalArgumentException if the value is out of range
      */
     public FetchOptions withWaitMax(Duration newWaitMax) {
-        return new FetchOptions(bytesMax, bytesMin, newWaitMax, followerRead, linearizable);
+        return new FetchOptions(bytesMax, bytesMin, newWaitMax, followerRead, linearizable, isolationLevel);
     }
 
     /**
@@ -82,7 +90,7 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @return the modified copy
      */
     public FetchOptions withFollowerRead(boolean newFollowerRead) {
-        return new FetchOptions(bytesMax, bytesMin, waitMax, newFollowerRead, linearizable);
+        return new FetchOptions(bytesMax, bytesMin, waitMax, newFollowerRead, linearizable, isolationLevel);
     }
 
     /**
@@ -92,6 +100,16 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @return the modified copy
      */
     public FetchOptions withLinearizable(boolean newLinearizable) {
-        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, newLinearizable);
+        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, newLinearizable, isolationLevel);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #isolationLevel}.
+     *
+     * @param newIsolationLevel which records of transactions to return
+     * @return the modified copy
+     */
+    public FetchOptions withIsolationLevel(IsolationLevel newIsolationLevel) {
+        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, linearizable, newIsolationLevel);
     }
 }

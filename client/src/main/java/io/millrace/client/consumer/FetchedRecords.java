@@ -7,7 +7,7 @@ import java.util.List;
  * The result of one fetch. Immutable.
  *
  * @param records the records from the requested offset on, in order; empty if none arrived within the wait time, or if
- *     compaction has removed the records before {@code nextOffset}
+ *     the offsets before {@code nextOffset} hold only compacted records, aborted records or transaction markers
  * @param nextOffset the offset to fetch next
  * @param available the partition's readable offset range when the broker responded
  */

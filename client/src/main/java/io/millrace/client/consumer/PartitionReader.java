@@ -21,15 +21,25 @@ public interface PartitionReader {
     TopicPartition partition();
 
     /**
-     * Looks up the offsets that can be read now.
+     * Looks up the offsets that can be read now with {@link IsolationLevel#READ_COMMITTED}.
      *
      * @return a future of the range
      */
-    CompletableFuture<OffsetRange> offsets();
+    default CompletableFuture<OffsetRange> offsets() {
+        return offsets(IsolationLevel.READ_COMMITTED);
+    }
+
+    /**
+     * Looks up the offsets that can be read now.
+     *
+     * @param isolationLevel whether the range ends at the last stable offset or at the high watermark
+     * @return a future of the range
+     */
+    CompletableFuture<OffsetRange> offsets(IsolationLevel isolationLevel);
 
     /**
      * Looks up the first record with the given timestamp or a later one. Producers set the timestamps, so older records
-     * may follow it.
+     * may follow it. The search ends at the last stable offset.
      *
      * @param timestampMillis milliseconds since the Unix epoch
      * @return a future of the record's offset, which is empty if there is no such record

@@ -2,6 +2,7 @@ package io.millrace.client.internal.consumer;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.GroupMetadata;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.client.internal.network.ClientErrors;
@@ -74,6 +75,12 @@ final class ConsumerCoordinator {
     private CompletableFuture<?> lastRewindingCommit = pendingCommits;
     private final Map<GroupMembership.TopicIdPartition, Long> revokingSinceNanos = new HashMap<>();
 
+    /**
+     * The membership in which the latest partition was started. The current one would be wrong for transactions: the
+     * member rejoins in the background, and may regain a partition that another member has processed in between.
+     */
+    private volatile @Nullable GroupMetadata readingAs;
+
     private volatile boolean committing;
     private long lastAutoCommitNanos;
 
@@ -98,6 +105,22 @@ final class ConsumerCoordinator {
 
     String memberId() {
         return member.memberId();
+    }
+
+    GroupMetadata groupMetadata() {
+        String group = member.settings().groupId();
+        if (isAutoCommitEnabled()) {
+            throw new IllegalStateException("A consumer with automatic commits cannot take part in transactions. "
+                    + "Use GroupSettings.withAutoCommitInterval(Duration.ZERO)");
+        }
+        GroupMetadata metadata = subscribed ? readingAs : new GroupMetadata(group, "", 0);
+        if (metadata == null) {
+            throw new MillraceException(
+                    ErrorCode.UNKNOWN_MEMBER,
+                    "This consumer has no partitions in group " + group + " yet. Call poll() first",
+                    Map.of("group", group));
+        }
+        return metadata;
     }
 
     void subscribe(TopicSubscription subscription) {
@@ -237,7 +260,9 @@ final class ConsumerCoordinator {
         Set<TopicPartition> activated = new HashSet<>();
         for (GroupMember.ReadyPartition ready : member.partitionsToStart()) {
             TopicPartition partition = ready.owned().partition();
-            if (member.start(ready.owned())) {
+            GroupMetadata startedAs = member.start(ready.owned());
+            if (startedAs != null) {
+                readingAs = startedAs;
                 partitions.startFetching(
                         partition,
                         ready.committed().isPresent()

@@ -6,6 +6,7 @@ import io.millrace.client.consumer.CommitCallback;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.GroupMetadata;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.OffsetRange;
@@ -171,6 +172,11 @@ public final class DefaultConsumer implements Consumer {
         return Optional.ofNullable(coordinator)
                 .map(ConsumerCoordinator::memberId)
                 .filter(id -> !id.isEmpty());
+    }
+
+    @Override
+    public GroupMetadata groupMetadata() {
+        return requireGroup().groupMetadata();
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.millrace.client.internal.consumer;
 
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.internal.network.ClientSettings;
@@ -13,6 +14,7 @@ import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
@@ -41,22 +43,23 @@ public final class DefaultPartitionReader implements PartitionReader {
     }
 
     @Override
-    public CompletableFuture<OffsetRange> offsets() {
-        return listOffsets(OptionalLong.empty())
-                .thenApply(response -> new OffsetRange(response.getEarliest(), response.getLatest()));
+    public CompletableFuture<OffsetRange> offsets(IsolationLevel isolation) {
+        return listOffsets(OptionalLong.empty(), isolation).thenApply(response -> rangeOf(response, isolation));
     }
 
     @Override
     public CompletableFuture<OptionalLong> offsetForTimestamp(long timestampMillis) {
-        return listOffsets(OptionalLong.of(timestampMillis))
+        return listOffsets(OptionalLong.of(timestampMillis), IsolationLevel.READ_COMMITTED)
                 .thenApply(response -> response.hasOffsetAtTimestamp()
                         ? OptionalLong.of(response.getOffsetAtTimestamp())
                         : OptionalLong.empty());
     }
 
-    CompletableFuture<ListOffsetsResponse> listOffsets(OptionalLong timestampMillis) {
-        ListOffsetsRequest.Builder request =
-                ListOffsetsRequest.newBuilder().setTopic(partition.topic()).setPartition(partition.partition());
+    CompletableFuture<ListOffsetsResponse> listOffsets(OptionalLong timestampMillis, IsolationLevel isolation) {
+        ListOffsetsRequest.Builder request = ListOffsetsRequest.newBuilder()
+                .setTopic(partition.topic())
+                .setPartition(partition.partition())
+                .setIsolation(toProto(isolation));
         timestampMillis.ifPresent(request::setTimestampMillis);
         return call(
                 (connections, address, message, timeout) ->
@@ -70,7 +73,7 @@ public final class DefaultPartitionReader implements PartitionReader {
     public CompletableFuture<FetchedRecords> fetch(long offset, FetchOptions options) {
         return fetchEncoded(offset, options)
                 .whenCompleteAsync((response, failure) -> {}, caller.executor()) // Leave the I/O thread.
-                .thenApply(response -> decode(offset, response));
+                .thenApply(response -> decode(offset, response, options.isolationLevel()));
     }
 
     /** Fetches undecoded batches. The future may complete on an I/O thread, so dependent stages must be quick. */
@@ -85,6 +88,7 @@ public final class DefaultPartitionReader implements PartitionReader {
                 .setFormat(FetchRequest.Format.RECORD_BATCHES)
                 .setReadFrom(options.followerRead() ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
                 .setLinearizable(options.linearizable())
+                .setIsolation(toProto(options.isolationLevel()))
                 .build();
         RetryingCaller.Route route = options.followerRead()
                 ? new RetryingCaller.Route.Replica(partition.topic(), partition.partition())
@@ -114,15 +118,30 @@ public final class DefaultPartitionReader implements PartitionReader {
                 .thenApply(Reply::message);
     }
 
-    private FetchedRecords decode(long offset, FetchResponse response) {
+    private FetchedRecords decode(long offset, FetchResponse response, IsolationLevel isolation) {
         FetchedBatches batches = new FetchedBatches(partition, offset, response.getRecordBatches());
         List<StoredRecord> records = new ArrayList<>();
         for (RecordCursor record = batches.next(); record != null; record = batches.next()) {
             records.add(record.toRecord());
         }
-        return new FetchedRecords(
-                records,
-                batches.endOffset(),
-                new OffsetRange(response.getLogStartOffset(), response.getHighWatermark()));
+        return new FetchedRecords(records, batches.endOffset(), rangeOf(response, isolation));
+    }
+
+    static OffsetRange rangeOf(FetchResponse response, IsolationLevel isolation) {
+        return new OffsetRange(
+                response.getLogStartOffset(),
+                isolation == IsolationLevel.READ_COMMITTED
+                        ? response.getLastStableOffset()
+                        : response.getHighWatermark());
+    }
+
+    static OffsetRange rangeOf(ListOffsetsResponse response, IsolationLevel isolation) {
+        return new OffsetRange(
+                response.getEarliest(),
+                isolation == IsolationLevel.READ_COMMITTED ? response.getLastStableOffset() : response.getLatest());
+    }
+
+    private static Isolation toProto(IsolationLevel isolation) {
+        return isolation == IsolationLevel.READ_COMMITTED ? Isolation.READ_COMMITTED : Isolation.READ_UNCOMMITTED;
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.client.internal.consumer;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.GroupMetadata;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.RebalanceListener;
@@ -244,13 +245,15 @@ final class GroupMember {
         return ready;
     }
 
-    /** Starts a partition. Returns false if it was unassigned or lost in the meantime. */
-    synchronized boolean start(TopicIdPartition owned) {
+    /** Starts a partition. Returns the membership that owns it, or null if it was unassigned or lost meanwhile. */
+    synchronized @Nullable GroupMetadata start(TopicIdPartition owned) {
         if (!lost.isEmpty()) {
-            return false;
+            return null;
         }
         startOffsets.remove(owned);
-        return membership != null && membership.activate(owned);
+        return membership != null && membership.activate(owned)
+                ? new GroupMetadata(settings.groupId(), membership.memberId(), membership.epoch())
+                : null;
     }
 
     /**

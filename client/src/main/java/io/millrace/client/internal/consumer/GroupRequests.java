@@ -147,6 +147,7 @@ final class GroupRequests {
     CompletableFuture<Map<TopicIdPartition, OptionalLong>> fetchStartOffsets(
             String memberId, long epoch, Set<TopicIdPartition> partitions) {
         FetchOffsetsRequest request = FetchOffsetsRequest.newBuilder()
+                .setRequireStable(true)
                 .setGroup(settings.groupId())
                 .setMemberId(memberId)
                 .setMemberEpoch(epoch)
@@ -170,6 +171,7 @@ final class GroupRequests {
             return CompletableFuture.completedFuture(Map.of());
         }
         FetchOffsetsRequest request = FetchOffsetsRequest.newBuilder()
+                .setRequireStable(true)
                 .setGroup(settings.groupId())
                 .addAllPartitions(byTopic(partitions.stream()
                         .map(partition -> new TopicIdPartition(0, partition))

@@ -301,9 +301,9 @@ final class PartitionFetcher {
         OptionalLong time =
                 from instanceof StartPosition.AtTime at ? OptionalLong.of(at.timestampMillis()) : OptionalLong.empty();
         Futures.onComplete(
-                reader.listOffsets(time),
+                reader.listOffsets(time, settings.isolationLevel()),
                 response -> {
-                    OffsetRange range = new OffsetRange(response.getEarliest(), response.getLatest());
+                    OffsetRange range = DefaultPartitionReader.rangeOf(response, settings.isolationLevel());
                     if (from instanceof StartPosition.Earliest) {
                         onPositionResolved(requestGeneration, range.earliest(), range);
                     } else {
@@ -340,13 +340,14 @@ final class PartitionFetcher {
     private void fetch(long requestGeneration, long offset, int bytesMax) {
         FetchOptions options = new FetchOptions(
                         bytesMax, Math.min(settings.fetchBytesMin(), bytesMax), settings.fetchWaitMax())
-                .withFollowerRead(settings.followerRead());
+                .withFollowerRead(settings.followerRead())
+                .withIsolationLevel(settings.isolationLevel());
         Futures.onComplete(
                 reader.fetchEncoded(offset, options)
                         .thenApply(response -> new FetchResult(
                                 response.getTopicId(),
                                 new FetchedBatches(partition, offset, response.getRecordBatches()),
-                                new OffsetRange(response.getLogStartOffset(), response.getHighWatermark()))),
+                                DefaultPartitionReader.rangeOf(response, settings.isolationLevel()))),
                 response -> onFetchResult(requestGeneration, response),
                 error -> onError(requestGeneration, error));
     }

@@ -20,9 +20,9 @@ import io.millrace.client.producer.SendCallback;
 import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.Transaction;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -54,6 +54,7 @@ public final class DefaultProducer implements Producer {
     private final ConcurrentMap<String, TopicAccumulator> topics = new ConcurrentHashMap<>();
     private final AccumulatorOwner accumulatorOwner = new AccumulatorOwner();
     private final ProducerIdManager producerIds;
+    private final @Nullable Transaction transaction;
     private final Consumer<DefaultProducer> onClose;
     private volatile boolean closed;
     /** Whether pending records are failed instead of awaited. */
@@ -62,6 +63,7 @@ public final class DefaultProducer implements Producer {
     /**
      * Creates a producer.
      *
+     * @param transaction the transaction that all records belong to, or null
      * @param onClose called when the producer is closed and has no pending records
      */
     public DefaultProducer(
@@ -70,12 +72,14 @@ public final class DefaultProducer implements Producer {
             RetryingCaller caller,
             Timers timers,
             RandomGenerator random,
+            @Nullable Transaction transaction,
             Consumer<DefaultProducer> onClose) {
         this.settings = settings;
         this.clientSettings = clientSettings;
         this.caller = caller;
         this.timers = timers;
         this.random = random;
+        this.transaction = transaction;
         this.onClose = onClose;
         this.producerIds = new ProducerIdManager(caller, clientSettings.attemptTimeout());
         this.buffer = new ProducerBuffer(settings.bufferBytesMax(), settings.blockMax());
@@ -207,28 +211,6 @@ public final class DefaultProducer implements Producer {
         }
         return accumulators.accumulator(
                 commonPartition == null ? partitionOf(first, accumulators, totalBytes, null) : commonPartition);
-    }
-
-    /**
-     * Records of one {@code sendBatch} call that have reserved buffer space and are appended together. They must be
-     * appended before the call blocks.
-     */
-    private static final class StagedRecords {
-        private final Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> byAccumulator =
-                new LinkedHashMap<>();
-
-        void add(PartitionAccumulator accumulator, PartitionAccumulator.PendingRecord entry) {
-            byAccumulator
-                    .computeIfAbsent(accumulator, first -> new ArrayList<>())
-                    .add(entry);
-        }
-
-        void append() {
-            Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> all =
-                    new LinkedHashMap<>(byAccumulator);
-            byAccumulator.clear();
-            all.forEach(PartitionAccumulator::append);
-        }
     }
 
     private void accept(ProducerRecord record, SendCallback completion, @Nullable StagedRecords staged)
@@ -453,6 +435,11 @@ public final class DefaultProducer implements Producer {
         @Override
         public CompletableFuture<Long> producerId(long exhausted, Duration timeout) {
             return producerIds.get(exhausted, timeout);
+        }
+
+        @Override
+        public @Nullable Transaction transaction() {
+            return transaction;
         }
 
         @Override

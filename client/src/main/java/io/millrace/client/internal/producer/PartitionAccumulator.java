@@ -17,12 +17,14 @@ import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.Transaction;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -37,6 +39,9 @@ final class PartitionAccumulator {
     interface Owner {
         /** Returns a producer id other than {@code exhaustedId}. The future fails after roughly the given timeout. */
         CompletableFuture<Long> producerId(long exhaustedId, Duration timeout);
+
+        /** Returns the transaction that all records belong to, or null. */
+        @Nullable Transaction transaction();
 
         /** Returns whether the producer accepts no more records, so that lingering is pointless. */
         boolean isClosed();
@@ -77,7 +82,7 @@ final class PartitionAccumulator {
     private final RetryingCaller caller;
     private final Timers timers;
     private final Owner owner;
-    private final SequenceTracker sequences = new SequenceTracker();
+    private final SequenceTracker sequences;
     private final SendWindow window;
     private final SerialExecutor sends = new SerialExecutor(this, this::nextSend);
     private final SerialExecutor completions = new SerialExecutor(this, this::nextCompletion);
@@ -125,6 +130,7 @@ final class PartitionAccumulator {
         this.caller = caller;
         this.timers = timers;
         this.owner = owner;
+        this.sequences = new SequenceTracker(owner.transaction());
         this.window = new SendWindow(settings.maxInFlight(), settings.stopOnFailure(), sequences);
     }
 
@@ -461,15 +467,15 @@ final class PartitionAccumulator {
             finishSend(() -> window.failed(batchSend, ClientErrors.notSent(Futures.unwrap(e))));
             return;
         }
-        ProduceRequest message = ProduceRequest.newBuilder()
+        ProduceRequest.Builder message = ProduceRequest.newBuilder()
                 .setTopic(topic)
                 .setPartition(partition)
-                .setRecordBatches(ByteStrings.wrap(bytes))
-                .build();
+                .setRecordBatches(ByteStrings.wrap(bytes));
+        Optional.ofNullable(owner.transaction()).ifPresent(message::setTransaction);
         Futures.onComplete(
                 caller.call(new RetryingCaller.Request<>(
                         ConnectionPool::produce,
-                        message,
+                        message.build(),
                         new RetryingCaller.Route.Leader(topic, partition),
                         true,
                         attemptTimeout,

@@ -45,6 +45,7 @@ final class ProducerBatch {
     private long[] timestampsMillis = new long[RECORDS_EXPECTED];
     private int bufferBytes;
     private boolean atomic;
+    private boolean transactional;
     private boolean sequenced;
     private long producerId;
     private short epoch;
@@ -99,6 +100,14 @@ final class ProducerBatch {
     /** Forbids splitting the batch, so that all of its records are written or none is. */
     void markAtomic() {
         atomic = true;
+    }
+
+    void markTransactional() {
+        transactional = true;
+    }
+
+    int baseSequence() {
+        return baseSequence;
     }
 
     boolean isAtomic() {
@@ -160,7 +169,9 @@ final class ProducerBatch {
             encoded = null;
             outdated = false;
         }
-        if (sequenced) {
+        if (transactional) {
+            builder.transactional(producerId, epoch, baseSequence);
+        } else if (sequenced) {
             builder.producer(producerId, epoch, baseSequence);
         }
         Bytes bytes = builder.build(CodecSelection.forSize(compression, builder.sizeInBytes()), allowedCodecs.get());

@@ -37,6 +37,9 @@ import org.jspecify.annotations.Nullable;
  *       it with a new sequence could duplicate it.
  * </ul>
  *
+ * <p>A transaction cannot start a new epoch. It stops at the first permanent failure. After a split or a recompression,
+ * every record is resent with the sequence number that it had, so a delayed attempt cannot duplicate it.
+ *
  * <p>Batches without sequence numbers are independent of each other.
  */
 final class SendWindow {
@@ -280,13 +283,19 @@ final class SendWindow {
         fenced |= failure != null && failure.errorCode() == ErrorCode.PRODUCER_FENCED;
     }
 
-    private static boolean canResend(BatchSend failed) {
+    private boolean canResend(BatchSend failed) {
         return (isProducerRejected(failed) && !failed.resequenced) || needsRecompression(failed) || needsSplit(failed);
     }
 
     private void bumpEpochIfDrained() {
         if (window.stream().anyMatch(send -> send.state == State.IN_FLIGHT)) {
             return;
+        }
+        if (sequences.isTransactional()) {
+            window.stream()
+                    .filter(send -> send.state != State.COMPLETED && send.batch.hasSequence())
+                    .findFirst()
+                    .ifPresent(send -> sequences.rewindTo(send.batch));
         }
         for (BatchSend send : List.copyOf(window)) {
             if (send.state == State.COMPLETED) {
@@ -304,10 +313,12 @@ final class SendWindow {
                 adaptOrFail(send);
             }
         }
-        if (fenced) {
-            sequences.abandonProducerId();
-        } else {
-            sequences.bumpEpoch();
+        if (!sequences.isTransactional()) {
+            if (fenced) {
+                sequences.abandonProducerId();
+            } else {
+                sequences.bumpEpoch();
+            }
         }
         sequenceGap = false;
         definitelyNotWritten = false;
@@ -319,9 +330,10 @@ final class SendWindow {
      * have been recreated, or the leader may know a later epoch. A sequence gap after an acknowledged batch does not
      * count; that error goes to the application.
      */
-    private static boolean isProducerRejected(BatchSend send) {
+    private boolean isProducerRejected(BatchSend send) {
         ErrorCode errorCode = send.failure().errorCode();
-        return errorCode == ErrorCode.UNKNOWN_PRODUCER || errorCode == ErrorCode.PRODUCER_FENCED;
+        return !sequences.isTransactional()
+                && (errorCode == ErrorCode.UNKNOWN_PRODUCER || errorCode == ErrorCode.PRODUCER_FENCED);
     }
 
     private static void resequence(BatchSend send) {

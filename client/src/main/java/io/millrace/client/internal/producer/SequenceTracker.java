@@ -1,17 +1,43 @@
 package io.millrace.client.internal.producer;
 
+import io.millrace.protocol.v1.Transaction;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The producer id, epoch and next sequence number of one partition of an idempotent producer. The leader uses them to
  * detect retried batches. A partition keeps its producer id until the epochs are exhausted, because a new id starts an
- * unrelated sequence. Guarded by its {@link PartitionAccumulator}.
+ * unrelated sequence. In a transaction, the coordinator chooses the id and the epoch, and they never change.
+ * Guarded by its {@link PartitionAccumulator}.
  */
 final class SequenceTracker {
     static final long NO_PRODUCER = -1;
 
+    private final boolean transactional;
     private long producerId = NO_PRODUCER;
     private long exhaustedProducerId = NO_PRODUCER;
     private short epoch;
     private int nextSequence;
+
+    SequenceTracker() {
+        this(null);
+    }
+
+    SequenceTracker(@Nullable Transaction transaction) {
+        transactional = transaction != null;
+        if (transaction != null) {
+            producerId = transaction.getProducerId();
+            epoch = (short) transaction.getProducerEpoch();
+        }
+    }
+
+    boolean isTransactional() {
+        return transactional;
+    }
+
+    /** Continues with the sequence of a batch that was definitely not written. */
+    void rewindTo(ProducerBatch batch) {
+        nextSequence = batch.baseSequence();
+    }
 
     boolean needsProducerId() {
         return producerId == NO_PRODUCER;
@@ -32,6 +58,9 @@ final class SequenceTracker {
     /** Assigns the producer id, the epoch and the next sequence numbers to a batch. */
     void assignSequence(ProducerBatch batch) {
         batch.setSequence(producerId, epoch, nextSequence);
+        if (transactional) {
+            batch.markTransactional();
+        }
         nextSequence = nextSequence + batch.recordCount() & Integer.MAX_VALUE;
     }
 
