@@ -10,6 +10,7 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.raft.model.Payload;
@@ -24,6 +25,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,8 @@ import org.jspecify.annotations.Nullable;
  *  loading ── end of log reached ──▶ serving ── failure ──▶ writes in flight end ──▶ loading
  *
  *  command ─▶ state machine ─▶ records ─▶ WritePipeline ─▶ commit ─▶ responses
+ *     ▲                                                      └────▶ effects ─┐
+ *     └──────────────────────────────────────────────────────────────────────┘
  * </pre>
  *
  * <p>The actor replaces its partition in the leader directory. Commands therefore reach it through the normal routing,
@@ -49,6 +53,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
     private static final Duration FAULT_DELAY = Duration.ofSeconds(1);
     private static final int LOGGED_PROBLEMS_MAX = 100;
+    private static final long EFFECT_WARNING_INTERVAL_MILLIS = 30_000;
 
     private record PartitionResponse(PartitionReply reply) implements ReplicaMessage {}
 
@@ -56,8 +61,12 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private record WaitExpired(Object waitKey) implements ReplicaMessage {}
 
+    /** The end of an attempt at an effect. The handler runs in the actor. */
+    private record EffectEnded(Runnable handler) implements ReplicaMessage {}
+
     private enum Timer implements ReplicaMessage {
         LOAD,
+        RETRY_EFFECTS,
         EXPIRE
     }
 
@@ -74,7 +83,8 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private record Deferred<P>(Caller caller, P fallback, boolean repeatable) {}
 
-    private record Serving<C, R, P>(CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer) {}
+    private record Serving<C, R, P>(
+            CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer, EffectQueue effects) {}
 
     private final class Loading {
         final CoordinatorType.Loader<C, R, P> loader = type.newLoader();
@@ -103,6 +113,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private MetadataView.State metadata;
     private long lastRequestId;
     private long expireAtMillis = Long.MAX_VALUE;
+    private long nextEffectWarningMillis = Long.MIN_VALUE;
 
     /**
      * Creates the behavior. It stops when the partition loses leadership.
@@ -156,6 +167,8 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
                 .onMessage(PartitionResponse.class, message -> onPartitionResponse(message.reply()))
                 .onMessage(MetadataChanged.class, message -> guarded(() -> onMetadataChanged(message.state())))
                 .onMessage(WaitExpired.class, message -> guarded(() -> endWait(message.waitKey())))
+                .onMessage(EffectEnded.class, message -> guarded(message.handler()))
+                .onMessageEquals(Timer.RETRY_EFFECTS, () -> guarded(this::retryEffects))
                 .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
                 .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
                 .onSignal(PostStop.class, stopped -> onStop())
@@ -170,6 +183,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         try {
             handler.run();
             writes.flush();
+            startEffects();
             scheduleExpiry();
         } catch (RuntimeException e) {
             getContext().getLog().error("The coordinator of {} failed and will load its log again", replica, e);
@@ -250,22 +264,31 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
                 machine, type.records(), writes, settings.limits().checkpointBytes(), this::truncateBefore);
         checkpointer.onLogGrown(load.bytes);
         loading = null;
-        serving = new Serving<>(machine, checkpointer);
+        Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
+        serving = current;
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
-        apply(checkpointer, machine.metadataChanged(metadata.metadata(), nowMillis()));
+        apply(current, machine.metadataChanged(metadata.metadata(), nowMillis()));
         whenReady.run();
     }
 
     /** Discards the state, which may be ahead of the log, and loads it again after a delay. */
     private void unload(LongFunction<PartitionReply> error, Duration delay) {
         loading = null;
-        serving = null;
+        stopServing();
         writes.failQueued(error);
         rejectDeferred();
         timers.startSingleTimer(Timer.LOAD, delay);
     }
 
+    private void stopServing() {
+        if (serving != null) {
+            type.onUnloaded(serving.machine());
+            serving = null;
+        }
+    }
+
     private Behavior<ReplicaMessage> onStop() {
+        stopServing();
         settings.view().unsubscribe(metadataUpdates);
         writes.abandon();
         rejectDeferred();
@@ -277,7 +300,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private void onMetadataChanged(MetadataView.State state) {
         metadata = state;
         if (serving != null) {
-            apply(serving.checkpointer(), serving.machine().metadataChanged(state.metadata(), nowMillis()));
+            apply(serving, serving.machine().metadataChanged(state.metadata(), nowMillis()));
         } else if (loading != null) {
             serveIfLoaded(loading);
         }
@@ -286,7 +309,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private void onExpire() {
         expireAtMillis = Long.MAX_VALUE;
         if (serving != null) {
-            apply(serving.checkpointer(), serving.machine().expire(nowMillis()));
+            apply(serving, serving.machine().expire(nowMillis()));
         }
     }
 
@@ -321,7 +344,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
         try {
             Decision<R, P> decision = current.machine().handle(command, nowMillis());
-            apply(current.checkpointer(), decision.change());
+            apply(current, decision.change());
             if (decision.deferral().isPresent()) {
                 defer(caller, decision.reply(), decision.deferral().get(), request.maxWaitMillis());
             } else {
@@ -336,21 +359,67 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
     }
 
-    private void apply(Checkpointer<R> checkpointer, StateChange<R, P> change) {
+    private void apply(Serving<C, R, P> current, StateChange<R, P> change) {
         // Only one key's records are kept together. Those of all keys may exceed the replication message limit.
         Map<String, List<Entry>> byKey = new LinkedHashMap<>();
         for (R record : change.records()) {
             Entry entry = Entry.of(type.records(), record);
             byKey.computeIfAbsent(type.records().key(record), key -> new ArrayList<>())
                     .add(entry);
-            checkpointer.onLogGrown(entry.sizeBytes());
+            current.checkpointer().onLogGrown(entry.sizeBytes());
         }
         byKey.values().forEach(writes::append);
+        if (!change.effects().isEmpty()) {
+            writes.afterCommit(0, () -> current.effects().addAll(change.effects()), failure -> {});
+        }
         for (StateChange.Completion<P> completion : change.completions()) {
             Deferred<P> waiting = removeDeferred(completion.waitKey());
             if (waiting != null) {
                 respond(waiting.caller(), completion.reply());
             }
+        }
+    }
+
+    // Effects.
+
+    private void startEffects() {
+        Serving<C, R, P> current = serving;
+        if (current != null) {
+            current.effects().start(effect -> getContext()
+                    .pipeToSelf(
+                            type.perform(effect),
+                            (result, thrown) -> new EffectEnded(() -> onEffectEnded(current, effect, result, thrown))));
+        }
+    }
+
+    private void onEffectEnded(Serving<C, R, P> origin, Effect effect, Optional<C> result, @Nullable Throwable thrown) {
+        if (!origin.equals(serving)) {
+            return;
+        } else if (thrown == null) {
+            origin.effects().onSucceeded();
+            result.ifPresent(command ->
+                    apply(origin, origin.machine().handle(command, nowMillis()).change()));
+            return;
+        }
+        origin.effects().onFailed(effect);
+        if (!timers.isTimerActive(Timer.RETRY_EFFECTS)) {
+            timers.startSingleTimer(Timer.RETRY_EFFECTS, RETRY_DELAY);
+        }
+        if (nowMillis() >= nextEffectWarningMillis) {
+            nextEffectWarningMillis = nowMillis() + EFFECT_WARNING_INTERVAL_MILLIS;
+            getContext()
+                    .getLog()
+                    .warn(
+                            "The coordinator of {} will retry {}: {}",
+                            replica,
+                            ClientText.escape(effect.toString()),
+                            ClientText.escape(ApiException.unwrap(thrown).toString()));
+        }
+    }
+
+    private void retryEffects() {
+        if (serving != null) {
+            serving.effects().retryFailed();
         }
     }
 

@@ -1,6 +1,8 @@
 package io.millrace.broker.coordinator.runtime;
 
 import io.millrace.broker.error.ApiError;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 
 /** A kind of coordinator: its internal topic, its formats and its state machine. Thread-safe. */
 public interface CoordinatorType<C, R, P> {
@@ -23,4 +25,16 @@ public interface CoordinatorType<C, R, P> {
 
     /** Returns the reply that reports an error. */
     P rejected(ApiError error);
+
+    /**
+     * Makes one attempt at an effect, without blocking. The attempt must end within a limited time.
+     *
+     * @return the command that reports the success to the state machine, if any; its reply is discarded
+     */
+    default CompletionStage<Optional<C>> perform(Effect effect) {
+        throw new IllegalStateException("the coordinator of " + topic() + " has no effects, but got " + effect);
+    }
+
+    /** Called when the runtime discards a state machine that {@link Loader#finish} has returned. */
+    default void onUnloaded(CoordinatorStateMachine<C, R, P> machine) {}
 }

@@ -7,8 +7,9 @@ import java.util.List;
  *
  * @param records the records to write; those with the same key are committed atomically
  * @param completions the deferred responses to send once the records are committed
+ * @param effects the effects to start once the records are committed
  */
-public record StateChange<R, P>(List<R> records, List<Completion<P>> completions) {
+public record StateChange<R, P>(List<R> records, List<Completion<P>> completions, List<Effect> effects) {
     /**
      * The reply for a deferred request. It is dropped if no request waits.
      *
@@ -19,6 +20,11 @@ public record StateChange<R, P>(List<R> records, List<Completion<P>> completions
     public StateChange {
         records = List.copyOf(records);
         completions = List.copyOf(completions);
+        effects = List.copyOf(effects);
+    }
+
+    public StateChange(List<R> records, List<Completion<P>> completions) {
+        this(records, completions, List.of());
     }
 
     public static <R, P> StateChange<R, P> none() {

@@ -1,0 +1,21 @@
+package io.millrace.broker.coordinator.transaction.state;
+
+/** A record in the log of a transaction coordinator. */
+public sealed interface TransactionRecord {
+    /** Returns the transactional id. */
+    String id();
+
+    /** Replaces the whole state of the id. */
+    record Snapshot(String id, TransactionMetadata metadata) implements TransactionRecord {}
+
+    /** Adds participants to the open transaction. */
+    record ParticipantsAdded(String id, Participants participants) implements TransactionRecord {}
+
+    record Tombstone(String id) implements TransactionRecord {}
+
+    /** Changes nothing. Its commit proves that the coordinator was not deposed when it wrote the record. */
+    record Barrier(String id) implements TransactionRecord {}
+
+    /** Stands in for a malformed record. A later snapshot repairs the state. */
+    record Damaged(String id) implements TransactionRecord {}
+}
