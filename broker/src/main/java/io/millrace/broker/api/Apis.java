@@ -11,6 +11,7 @@ import io.millrace.broker.api.group.ClassicGroupApi;
 import io.millrace.broker.api.group.ConsumerGroupApi;
 import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.group.GroupOffsetsApi;
+import io.millrace.broker.api.group.TransactionalCommits;
 import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
@@ -147,8 +148,14 @@ public record Apis(
                 settings.partition().fetchBytesMax(),
                 backend.responseMemory(),
                 executor);
+        TransactionalCommits commits = new TransactionalCommits(access, backend.groups(), backend.transactions());
         GroupApi groups = new GroupApi(
-                access, backend.topics(), backend.groups(), new HighWatermarkCache(backend.gateway()), timeouts);
+                access,
+                backend.topics(),
+                backend.groups(),
+                commits,
+                new HighWatermarkCache(backend.gateway()),
+                timeouts);
         AdminApi admin = new AdminApi(
                 access,
                 backend.topics(),
@@ -212,7 +219,7 @@ public record Apis(
                 groups,
                 new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
                 new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),
-                new GroupOffsetsApi(access, backend.topics(), backend.groups(), timeouts),
+                new GroupOffsetsApi(access, backend.topics(), backend.groups(), commits, timeouts),
                 consume,
                 new TransactionApi(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),

@@ -352,6 +352,7 @@ final class ConsumeSession implements StreamMembership.Listener {
                 .setMemberId(membership.memberId())
                 .setMemberEpoch(membership.epoch())
                 .addAllPartitions(byTopic(OwnedPartition::needsCommittedOffset))
+                .setRequireStable(true)
                 .build();
         backend.fetchOffsets(
                 request,

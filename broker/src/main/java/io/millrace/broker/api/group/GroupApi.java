@@ -46,6 +46,7 @@ import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
 import io.millrace.protocol.v1.TopicPartitions;
+import io.millrace.protocol.v1.Transaction;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,6 +61,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /**
@@ -76,6 +78,7 @@ public final class GroupApi {
     private final GroupAccess groupAccess;
     private final TopicLookup topics;
     private final GroupCoordinatorClient groups;
+    private final TransactionalCommits transactions;
     private final HighWatermarkCache highWatermarks;
     private final RequestTimeouts timeouts;
 
@@ -83,12 +86,14 @@ public final class GroupApi {
             AccessControl access,
             TopicLookup topics,
             GroupCoordinatorClient groups,
+            TransactionalCommits transactions,
             HighWatermarkCache highWatermarks,
             RequestTimeouts timeouts) {
         this.access = access;
         this.groupAccess = new GroupAccess(access);
         this.topics = topics;
         this.groups = groups;
+        this.transactions = transactions;
         this.highWatermarks = highWatermarks;
         this.timeouts = timeouts;
     }
@@ -152,6 +157,9 @@ public final class GroupApi {
     // Offsets.
 
     public CompletionStage<CommitOffsetsResponse> commitOffsets(CommitOffsetsRequest request, RequestContext context) {
+        if (request.hasTransaction()) {
+            transactions.authorize(claimOf(request.getTransaction()), context);
+        }
         access.require(context, Operation.READ, Resource.group(request.getGroup()));
         Map<String, ApiError> denied = access.deniedTopics(
                 context, Operation.READ, request.getOffsetsList().stream().map(PartitionCommit::getTopic));
@@ -171,6 +179,11 @@ public final class GroupApi {
                             : validate(commit, seen, Math.min(OFFSET_LOOKUP_TIMEOUT_MILLIS, timeout / 2)));
         }
         return all(checks).thenCompose(offsets -> commit(request, offsets, timeout));
+    }
+
+    private static TransactionalCommits.Claim claimOf(Transaction transaction) {
+        return new TransactionalCommits.Claim(
+                transaction.getTransactionalId(), transaction.getProducerId(), transaction.getProducerEpoch(), true);
     }
 
     /** The validation result for one offset. Exactly one component is present. */
@@ -211,30 +224,29 @@ public final class GroupApi {
             CommitOffsetsRequest request, List<ValidatedOffset> validated, long timeoutMillis) {
         List<GroupCommand.PartitionOffset> valid =
                 validated.stream().flatMap(one -> one.offset().stream()).toList();
-        return groups.ask(
-                        request.getGroup(),
-                        new GroupCommand.Commit(
-                                request.getGroup(),
-                                request.getMemberId(),
-                                request.getMemberEpoch(),
-                                valid,
-                                request.getAllowRewind()),
-                        GroupReply.OffsetsCommitted.class,
-                        timeoutMillis)
-                .thenApply(committed -> {
-                    CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
-                    int next = 0;
-                    for (int i = 0; i < validated.size(); i++) {
-                        GroupReply.CommitOutcome outcome =
-                                validated.get(i).error().isPresent()
-                                        ? new GroupReply.CommitOutcome(
-                                                Optional.empty(),
-                                                validated.get(i).error())
-                                        : committed.outcomes().get(next++);
-                        response.addResults(result(request.getOffsets(i), outcome));
-                    }
-                    return response.build();
-                });
+        GroupCommand.Commit commit = new GroupCommand.Commit(
+                request.getGroup(), request.getMemberId(), request.getMemberEpoch(), valid, request.getAllowRewind());
+        CompletionStage<GroupReply> reply;
+        if (request.hasTransaction()) {
+            validated.forEach(one -> one.error().ifPresent(error -> {
+                throw error.asException();
+            }));
+            reply = transactions.commit(claimOf(request.getTransaction()), commit, Optional.empty(), timeoutMillis);
+        } else {
+            reply = groups.ask(request.getGroup(), commit, GroupReply.class, timeoutMillis);
+        }
+        return reply.thenApply(GroupReply.OffsetsCommitted.class::cast).thenApply(committed -> {
+            CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
+            int next = 0;
+            for (int i = 0; i < validated.size(); i++) {
+                GroupReply.CommitOutcome outcome = validated.get(i).error().isPresent()
+                        ? new GroupReply.CommitOutcome(
+                                Optional.empty(), validated.get(i).error())
+                        : committed.outcomes().get(next++);
+                response.addResults(result(request.getOffsets(i), outcome));
+            }
+            return response.build();
+        });
     }
 
     private static CommitResult result(PartitionCommit commit, GroupReply.CommitOutcome outcome) {
@@ -263,13 +275,17 @@ public final class GroupApi {
                         GroupReply.Offsets.class,
                         timeout(context))
                 .thenApply(offsets -> {
+                    Predicate<PartitionKey> selected = request.getPartitionsCount() == 0
+                            ? key -> access.visibleTopics(context)
+                                    .test(offsets.topicNames().getOrDefault(key.topicId(), ""))
+                            : requested::contains;
+                    if (request.getRequireStable()
+                            && offsets.unstable().stream().anyMatch(selected)) {
+                        throw new ApiError.UnstableOffsets(request.getGroup()).asException();
+                    }
                     FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
                     for (GroupReply.OffsetEntry offset : offsets.offsets()) {
-                        String topic = offsets.topicNames()
-                                .getOrDefault(offset.partition().topicId(), "");
-                        if (request.getPartitionsCount() == 0
-                                ? access.visibleTopics(context).test(topic)
-                                : requested.contains(offset.partition())) {
+                        if (selected.test(offset.partition())) {
                             response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
                         }
                     }

@@ -31,10 +31,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The operations on committed offsets with Kafka's semantics. They use the same offsets as {@link GroupApi}. Each
@@ -48,6 +51,7 @@ public final class GroupOffsetsApi {
 
     private static final int ENTRY_OVERHEAD_BYTES = 160;
     private static final int ESCAPED_CHARACTER_BYTES = 6;
+    private static final OffsetAndMetadata NO_OFFSET = new OffsetAndMetadata(-1, "");
 
     /** A topic, named by its name or, if that is empty, by its id. */
     public record TopicRef(String name, long id) {}
@@ -71,16 +75,29 @@ public final class GroupOffsetsApi {
     /** The result of looking up partitions. Each partition is in one of the maps. */
     private record Resolved(Map<PartitionRef, PartitionTarget> targets, Map<PartitionRef, ApiError> errors) {}
 
+    private record OffsetOrError(OffsetAndMetadata offset, Optional<ApiError> error) {
+        FetchedPosition at(PartitionRef partition) {
+            return new FetchedPosition(
+                    new Position(partition, offset.offset(), offset.leaderEpoch(), offset.metadata()), error);
+        }
+    }
+
     private final AccessControl access;
     private final TopicLookup topics;
     private final GroupCoordinatorClient groups;
+    private final TransactionalCommits transactions;
     private final RequestTimeouts timeouts;
 
     public GroupOffsetsApi(
-            AccessControl access, TopicLookup topics, GroupCoordinatorClient groups, RequestTimeouts timeouts) {
+            AccessControl access,
+            TopicLookup topics,
+            GroupCoordinatorClient groups,
+            TransactionalCommits transactions,
+            RequestTimeouts timeouts) {
         this.access = access;
         this.topics = topics;
         this.groups = groups;
+        this.transactions = transactions;
         this.timeouts = timeouts;
     }
 
@@ -88,13 +105,16 @@ public final class GroupOffsetsApi {
      * Commits offsets.
      *
      * @param generation the member's generation or epoch; negative for a standalone commit to a group without members
+     * @param transaction the transaction that the offsets belong to, if any
      */
     public CompletionStage<CommitErrors> commit(
             String group,
             ClassicCommand.Identity sender,
             int generation,
             List<Position> positions,
+            Optional<TransactionalCommits.Claim> transaction,
             RequestContext context) {
+        transaction.ifPresent(claim -> transactions.authorize(claim, context));
         access.require(context, Operation.READ, Resource.group(group));
         checkName("group", group);
         ClassicGroupApi.validate(sender);
@@ -130,22 +150,20 @@ public final class GroupOffsetsApi {
         }
         GroupCommand.Commit commit =
                 new GroupCommand.Commit(group, sender.memberId(), generation, List.copyOf(valid.values()), true);
-        return groups.ask(
-                        group,
-                        new GroupCommand.KafkaCommit(commit, sender.instanceId()),
-                        GroupReply.class,
-                        timeouts.timeoutMillis(context))
-                .thenApply(reply -> {
-                    if (reply instanceof GroupReply.Classic classic) {
-                        return new CommitErrors(((ClassicReply.Status) classic.reply()).error(), errors);
-                    }
-                    var outcomes =
-                            ((GroupReply.OffsetsCommitted) reply).outcomes().iterator();
-                    valid.keySet()
-                            .forEach(partition ->
-                                    outcomes.next().error().ifPresent(error -> errors.put(partition, error)));
-                    return new CommitErrors(ClassicError.NONE, errors);
-                });
+        long timeout = timeouts.timeoutMillis(context);
+        CompletionStage<GroupReply> sent = transaction.isPresent()
+                ? transactions.commit(transaction.get(), commit, Optional.of(sender.instanceId()), timeout)
+                : groups.ask(
+                        group, new GroupCommand.KafkaCommit(commit, sender.instanceId()), GroupReply.class, timeout);
+        return sent.thenApply(reply -> {
+            if (reply instanceof GroupReply.Classic classic) {
+                return new CommitErrors(((ClassicReply.Status) classic.reply()).error(), errors);
+            }
+            var outcomes = ((GroupReply.OffsetsCommitted) reply).outcomes().iterator();
+            valid.keySet()
+                    .forEach(partition -> outcomes.next().error().ifPresent(error -> errors.put(partition, error)));
+            return new CommitErrors(ClassicError.NONE, errors);
+        });
     }
 
     /**
@@ -153,12 +171,14 @@ public final class GroupOffsetsApi {
      *
      * @param memberId empty unless the caller is a member of a group with server-side assignment
      * @param partitions empty for all committed offsets in the topics that the caller may describe
+     * @param requireStable whether a partition for which an open transaction has an offset gets an error (KIP-447)
      */
     public CompletionStage<List<FetchedPosition>> fetch(
             String group,
             String memberId,
             int memberEpoch,
             Optional<List<PartitionRef>> partitions,
+            boolean requireStable,
             RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkName("group", group);
@@ -171,9 +191,20 @@ public final class GroupOffsetsApi {
                         GroupReply.Offsets.class,
                         timeouts.timeoutMillis(context))
                 .thenApply(offsets -> requireKnownTopics(offsets, metadataIndex))
-                .thenApply(offsets -> partitions.isPresent()
-                        ? select(offsets, partitions.get(), resolved)
-                        : visible(offsets, context));
+                .thenApply(offsets -> {
+                    SortedMap<PartitionKey, OffsetOrError> stored = new TreeMap<>();
+                    offsets.offsets()
+                            .forEach(entry -> stored.put(
+                                    entry.partition(), new OffsetOrError(entry.committed(), Optional.empty())));
+                    if (requireStable) {
+                        OffsetOrError unstable =
+                                new OffsetOrError(NO_OFFSET, Optional.of(new ApiError.UnstableOffsets(group)));
+                        offsets.unstable().forEach(partition -> stored.put(partition, unstable));
+                    }
+                    return partitions.isPresent()
+                            ? select(stored, partitions.get(), resolved)
+                            : visible(stored, offsets.topicNames(), context);
+                });
     }
 
     /**
@@ -181,7 +212,9 @@ public final class GroupOffsetsApi {
      * "no offset" instead would make the consumer reset its position.
      */
     static GroupReply.Offsets requireKnownTopics(GroupReply.Offsets offsets, long metadataIndex) {
-        if (offsets.offsets().stream().anyMatch(entry -> entry.partition().topicId() > metadataIndex)) {
+        if (Stream.concat(
+                        offsets.offsets().stream().map(GroupReply.OffsetEntry::partition), offsets.unstable().stream())
+                .anyMatch(partition -> partition.topicId() > metadataIndex)) {
             throw new ApiError.CoordinatorUnavailable("this broker does not know all topics of the group yet")
                     .asException();
         }
@@ -189,37 +222,28 @@ public final class GroupOffsetsApi {
     }
 
     private static List<FetchedPosition> select(
-            GroupReply.Offsets offsets, List<PartitionRef> partitions, Resolved resolved) {
-        Map<PartitionKey, OffsetAndMetadata> committed = new HashMap<>();
-        offsets.offsets().forEach(entry -> committed.put(entry.partition(), entry.committed()));
+            Map<PartitionKey, OffsetOrError> stored, List<PartitionRef> partitions, Resolved resolved) {
         return partitions.stream()
                 .distinct()
-                .map(partition -> fetched(
-                        partition,
-                        Optional.ofNullable(resolved.targets().get(partition))
-                                .map(target -> committed.get(target.key()))
-                                .orElse(new OffsetAndMetadata(-1, "")),
-                        Optional.ofNullable(resolved.errors().get(partition))))
+                .map(partition -> Optional.ofNullable(resolved.targets().get(partition))
+                        .map(target -> stored.get(target.key()))
+                        .orElseGet(() -> new OffsetOrError(
+                                NO_OFFSET, Optional.ofNullable(resolved.errors().get(partition))))
+                        .at(partition))
                 .toList();
     }
 
-    private List<FetchedPosition> visible(GroupReply.Offsets offsets, RequestContext context) {
+    private List<FetchedPosition> visible(
+            Map<PartitionKey, OffsetOrError> stored, Map<Long, String> topicNames, RequestContext context) {
         Predicate<String> isVisible = access.visibleTopics(context);
         List<FetchedPosition> positions = new ArrayList<>();
-        for (GroupReply.OffsetEntry entry : offsets.offsets()) {
-            PartitionKey key = entry.partition();
-            String topic = offsets.topicNames().get(key.topicId());
+        stored.forEach((key, offset) -> {
+            String topic = topicNames.get(key.topicId());
             if (topic != null && isVisible.test(topic)) {
-                PartitionRef partition = new PartitionRef(new TopicRef(topic, key.topicId()), key.partition());
-                positions.add(fetched(partition, entry.committed(), Optional.empty()));
+                positions.add(offset.at(new PartitionRef(new TopicRef(topic, key.topicId()), key.partition())));
             }
-        }
+        });
         return positions;
-    }
-
-    private static FetchedPosition fetched(PartitionRef partition, OffsetAndMetadata offset, Optional<ApiError> error) {
-        return new FetchedPosition(
-                new Position(partition, offset.offset(), offset.leaderEpoch(), offset.metadata()), error);
     }
 
     /** Deletes offsets, and returns the errors. GROUP_NOT_EMPTY means that a member subscribes to the topic. */

@@ -111,11 +111,6 @@ public final class GroupCoordinatorClient {
                 .thenAccept(done -> {});
     }
 
-    /** Returns the time on the gateway's clock. */
-    public long nowMillis() {
-        return gateway.nowMillis();
-    }
-
     public CompletionStage<List<CoordinatorGroups>> list(long timeoutMillis) {
         return list(partition -> true, timeoutMillis);
     }

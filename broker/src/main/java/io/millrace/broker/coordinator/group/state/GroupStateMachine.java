@@ -330,7 +330,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     private boolean hasPendingOffsets(String group) {
-        return table.transactions(group).pendingCount() > 0;
+        return table.transactions(group).hasPending();
     }
 
     private void deleteGroup(String group, DecisionBuilder decision) {

@@ -5,7 +5,6 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -62,8 +61,8 @@ final class GroupTransactions {
                 .toList();
     }
 
-    int pendingCount() {
-        return pending.values().stream().mapToInt(Map::size).sum();
+    boolean hasPending() {
+        return !pending.isEmpty();
     }
 
     List<PendingOffset> pending() {

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.group.state;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord.PendingOffset;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
@@ -10,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The offsets that transactions commit (KIP-447). They are pending, and invisible, until the marker arrives.
@@ -23,7 +26,10 @@ final class TransactionalOffsets {
     static final long MARKER_RETENTION_MILLIS = 24 * 3_600_000L;
 
     private static final int MARKERS_PER_COORDINATOR_MAX = 100_000;
-    private static final int PENDING_PER_GROUP_MAX = 100_000;
+    /** A marker commits its offsets in one write, which must fit into a replication message. */
+    private static final int PENDING_BYTES_PER_GROUP_MAX = 3 << 20;
+
+    private static final int RECORD_OVERHEAD_BYTES = 64;
 
     private record Producer(String group, long id) {}
 
@@ -44,11 +50,17 @@ final class TransactionalOffsets {
                 || known.pendingOf(request.producerId()).stream().anyMatch(own -> own.transactionNumber() > number)) {
             return Optional.of(new ApiError.InvalidTransactionState(
                     "", "the transaction ended before its offsets reached the group coordinator"));
-        } else if (known.pendingCount() + request.commit().offsets().size() > PENDING_PER_GROUP_MAX) {
-            return Optional.of(
-                    new ApiError.TransactionLimitReached("pending offsets in a group", PENDING_PER_GROUP_MAX));
         }
-        return Optional.empty();
+        int overheadBytes = RECORD_OVERHEAD_BYTES + request.group().getBytes(UTF_8).length;
+        long bytes = Stream.concat(
+                        known.pending().stream().map(PendingOffset::offset),
+                        request.commit().offsets().stream().map(GroupCommand.PartitionOffset::committed))
+                .mapToLong(offset -> (long) overheadBytes + offset.metadata().getBytes(UTF_8).length)
+                .sum();
+        return bytes > PENDING_BYTES_PER_GROUP_MAX
+                ? Optional.of(new ApiError.TransactionLimitReached(
+                        "bytes of pending offsets in a group", PENDING_BYTES_PER_GROUP_MAX))
+                : Optional.empty();
     }
 
     /** Adds offsets that have passed {@link #check}. Each outcome has the offset that a commit will leave. */

@@ -194,7 +194,10 @@ final class GroupAdminHandlers {
                             request,
                             () -> apis.groups().deleteGroup(delete, caller),
                             done -> result,
-                            error -> result.setErrorCode(code(error)));
+                            error -> result.setErrorCode(
+                                    error instanceof ApiError.UnstableOffsets
+                                            ? Errors.NON_EMPTY_GROUP.code()
+                                            : code(error)));
                 })
                 .thenApply(results -> new DeleteGroupsResponseData()
                         .setResults(new DeletableGroupResultCollection(results.iterator())));

@@ -14,6 +14,7 @@ import io.millrace.shaded.kafka.common.message.OffsetCommitRequestData;
 import io.millrace.shaded.kafka.common.message.OffsetDeleteRequestData;
 import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData;
 import io.millrace.shaded.kafka.common.message.SyncGroupRequestData;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 
 /**
@@ -30,6 +31,7 @@ public final class GroupHandlers {
         handlers.add(ApiKeys.LEAVE_GROUP, 0, 5, LeaveGroupRequestData.class, classic::leave);
         GroupOffsetHandlers offsets = new GroupOffsetHandlers(apis.groupOffsets(), new TopicIds(apis.clusterId()));
         handlers.add(ApiKeys.OFFSET_COMMIT, 2, 10, OffsetCommitRequestData.class, offsets::commit);
+        handlers.add(ApiKeys.TXN_OFFSET_COMMIT, 0, 5, TxnOffsetCommitRequestData.class, offsets::commitInTransaction);
         handlers.add(ApiKeys.OFFSET_FETCH, 1, 10, OffsetFetchRequestData.class, offsets::fetch);
         handlers.add(ApiKeys.OFFSET_DELETE, 0, 0, OffsetDeleteRequestData.class, offsets::delete);
         GroupAdminHandlers admin = new GroupAdminHandlers(apis);

@@ -9,6 +9,7 @@ import io.millrace.broker.api.group.GroupOffsetsApi.FetchedPosition;
 import io.millrace.broker.api.group.GroupOffsetsApi.PartitionRef;
 import io.millrace.broker.api.group.GroupOffsetsApi.Position;
 import io.millrace.broker.api.group.GroupOffsetsApi.TopicRef;
+import io.millrace.broker.api.group.TransactionalCommits;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.error.ApiError;
@@ -36,6 +37,10 @@ import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFet
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponsePartitions;
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseTopic;
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseTopics;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitResponseData;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitResponseData.TxnOffsetCommitResponsePartition;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitResponseData.TxnOffsetCommitResponseTopic;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -49,11 +54,13 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** The handlers of OffsetCommit, OffsetFetch and OffsetDelete. */
+/** The handlers of OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete. */
 final class GroupOffsetHandlers {
     private static final int FETCH_GROUP_ERROR_VERSION = 2;
     private static final int FETCH_BATCH_VERSION = 8;
     private static final int TOPIC_ID_VERSION = 10;
+    /** The version of TxnOffsetCommit that adds the group to the transaction (KIP-890). */
+    private static final int ADDS_GROUP_VERSION = 5;
 
     private final GroupOffsetsApi api;
     private final TopicIds topicIds;
@@ -95,7 +102,12 @@ final class GroupOffsetHandlers {
         return call(
                 request,
                 () -> api.commit(
-                        data.groupId(), sender, data.generationIdOrMemberEpoch(), positions, request.context()),
+                        data.groupId(),
+                        sender,
+                        data.generationIdOrMemberEpoch(),
+                        positions,
+                        Optional.empty(),
+                        request.context()),
                 result -> committed(data, result.errors(), code(result.rejection()), request),
                 error -> committed(data, Map.of(), commitCode(error), request));
     }
@@ -126,13 +138,62 @@ final class GroupOffsetHandlers {
         return response;
     }
 
+    CompletionStage<TxnOffsetCommitResponseData> commitInTransaction(
+            TxnOffsetCommitRequestData data, KafkaRequest request) {
+        List<Position> positions = data.topics().stream()
+                .flatMap(topic -> topic.partitions().stream()
+                        .map(partition -> new Position(
+                                new PartitionRef(topic(topic.name(), Uuid.ZERO_UUID), partition.partitionIndex()),
+                                partition.committedOffset(),
+                                partition.committedLeaderEpoch(),
+                                orEmpty(partition.committedMetadata()))))
+                .toList();
+        ClassicCommand.Identity sender = GroupCalls.identity(data.memberId(), data.groupInstanceId());
+        var claim = new TransactionalCommits.Claim(
+                data.transactionalId(),
+                data.producerId(),
+                data.producerEpoch(),
+                request.version() >= ADDS_GROUP_VERSION);
+        return call(
+                request,
+                () -> api.commit(
+                        data.groupId(), sender, data.generationId(), positions, Optional.of(claim), request.context()),
+                result -> pending(positions, result.errors(), code(result.rejection()), request),
+                error -> pending(positions, Map.of(), transactionCode(error), request));
+    }
+
+    /** Returns the codes that Kafka's producers expect in this response. They treat most others as fatal. */
+    private static short transactionCode(ApiError error) {
+        if (error instanceof ApiError.TransactionFenced || error instanceof ApiError.TransactionAborted) {
+            return Errors.INVALID_PRODUCER_EPOCH.code();
+        } else if (error instanceof ApiError.FencedMemberEpoch || error instanceof ApiError.PartitionNotOwned) {
+            return Errors.ILLEGAL_GENERATION.code();
+        }
+        return commitCode(error);
+    }
+
+    private static TxnOffsetCommitResponseData pending(
+            List<Position> positions, Map<PartitionRef, ApiError> errors, short otherwise, KafkaRequest request) {
+        Map<String, TxnOffsetCommitResponseTopic> topics = new LinkedHashMap<>();
+        for (Position position : positions) {
+            ApiError error = errors.get(position.partition());
+            topics.computeIfAbsent(position.partition().topic().name(), name -> new TxnOffsetCommitResponseTopic()
+                            .setName(name))
+                    .partitions()
+                    .add(new TxnOffsetCommitResponsePartition()
+                            .setPartitionIndex(position.partition().partition())
+                            .setErrorCode(error == null ? otherwise : partitionCode(error, request)));
+        }
+        return new TxnOffsetCommitResponseData().setTopics(List.copyOf(topics.values()));
+    }
+
     CompletionStage<OffsetFetchResponseData> fetch(OffsetFetchRequestData data, KafkaRequest request) {
         if (request.version() >= FETCH_BATCH_VERSION) {
             Set<String> seen = new HashSet<>();
             return KafkaCalls.each(
                             request.context(),
                             data.groups().stream().filter(group -> seen.add(group.groupId())),
-                            (group, caller) -> fetchGroup(group, caller, request))
+                            (group, caller) -> fetchGroup(group, data.requireStable(), caller, request))
                     .thenApply(new OffsetFetchResponseData()::setGroups);
         }
         OffsetFetchRequestGroup group = new OffsetFetchRequestGroup()
@@ -145,11 +206,12 @@ final class GroupOffsetHandlers {
                                                 .setName(topic.name())
                                                 .setPartitionIndexes(topic.partitionIndexes()))
                                         .toList());
-        return fetchGroup(group, request.context(), request).thenApply(result -> new OffsetFetchResponseData()
-                .setErrorCode(result.errorCode())
-                .setTopics(result.topics().stream()
-                        .map(GroupOffsetHandlers::unbatched)
-                        .toList()));
+        return fetchGroup(group, data.requireStable(), request.context(), request)
+                .thenApply(result -> new OffsetFetchResponseData()
+                        .setErrorCode(result.errorCode())
+                        .setTopics(result.topics().stream()
+                                .map(GroupOffsetHandlers::unbatched)
+                                .toList()));
     }
 
     private static OffsetFetchResponseTopic unbatched(OffsetFetchResponseTopics topic) {
@@ -166,7 +228,7 @@ final class GroupOffsetHandlers {
     }
 
     private CompletionStage<OffsetFetchResponseGroup> fetchGroup(
-            OffsetFetchRequestGroup group, RequestContext caller, KafkaRequest request) {
+            OffsetFetchRequestGroup group, boolean requireStable, RequestContext caller, KafkaRequest request) {
         Map<TopicRef, Uuid> requestedIds = new HashMap<>();
         List<PartitionRef> partitions = new ArrayList<>();
         for (OffsetFetchRequestTopics topic :
@@ -180,7 +242,7 @@ final class GroupOffsetHandlers {
         OffsetFetchResponseGroup response = new OffsetFetchResponseGroup().setGroupId(group.groupId());
         return call(
                 request,
-                () -> api.fetch(group.groupId(), memberId, group.memberEpoch(), selection, caller),
+                () -> api.fetch(group.groupId(), memberId, group.memberEpoch(), selection, requireStable, caller),
                 fetched -> response.setTopics(byTopic(fetched, requestedIds, error -> fetchCode(error, request))),
                 error -> {
                     // Version 1 can report an error only for each partition.

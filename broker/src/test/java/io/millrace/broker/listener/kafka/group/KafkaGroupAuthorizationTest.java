@@ -43,6 +43,10 @@ import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData;
 import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopic;
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData;
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseTopic;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestPartition;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestTopic;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -106,6 +110,11 @@ class KafkaGroupAuthorizationTest {
                     .isEqualTo(GROUP_DENIED);
             assertThat(commit(alice, "secret")).containsOnly(GROUP_DENIED);
             assertThat(commit(alice, "granted")).containsExactly(NONE, TOPIC_DENIED);
+            assertThat(commitInTransaction(alice, "granted", "granted"))
+                    .isEqualTo(Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code());
+            grant(broker, Operation.WRITE, Resource.Type.TRANSACTIONAL_ID);
+            assertThat(commitInTransaction(alice, "secret", "granted")).isEqualTo(GROUP_DENIED);
+            assertThat(commitInTransaction(alice, "granted", "secret")).isEqualTo(TOPIC_DENIED);
 
             var all = new OffsetFetchRequestData().setGroupId("granted").setTopics(null);
             assertThat(alice.call(all, 7, OffsetFetchResponseData.class).topics())
@@ -155,6 +164,21 @@ class KafkaGroupAuthorizationTest {
         return client.call(commit, 9, OffsetCommitResponseData.class).topics().stream()
                 .map(topic -> topic.partitions().get(0).errorCode())
                 .toList();
+    }
+
+    private static short commitInTransaction(KafkaTestClient client, String group, String topic) throws IOException {
+        var commit = new TxnOffsetCommitRequestData()
+                .setTransactionalId("granted")
+                .setGroupId(group)
+                .setTopics(List.of(new TxnOffsetCommitRequestTopic()
+                        .setName(topic)
+                        .setPartitions(List.of(new TxnOffsetCommitRequestPartition()))));
+        return client.call(commit, 5, TxnOffsetCommitResponseData.class)
+                .topics()
+                .get(0)
+                .partitions()
+                .get(0)
+                .errorCode();
     }
 
     private static void grant(TestBroker broker, Operation operation, Resource.Type type) {
