@@ -88,7 +88,8 @@ class TransactionIndexTest {
             assertThat(verdict).isEqualTo(new WriteVerdict.Append(log.size(), List.of()));
             log.add(update);
         } else {
-            assertThat(verdict).isEqualTo(isMarker ? new WriteVerdict.AlreadyWritten(markerOffset, true, List.of()) : ENDED);
+            assertThat(verdict)
+                    .isEqualTo(isMarker ? new WriteVerdict.AlreadyWritten(markerOffset, true, List.of()) : ENDED);
         }
     }
 
@@ -103,14 +104,21 @@ class TransactionIndexTest {
             List<TransactionUpdate> rest = log.subList(at, log.size()).stream()
                     .filter(update -> update.producerId() == producer)
                     .toList();
-            Optional<End> end = rest.stream().filter(End.class::isInstance).map(End.class::cast).findFirst();
-            boolean isAborted = log.get(at) instanceof Write && end.isPresent() && !end.get().marker().commit();
-            anyOverlaps |= isAborted && from < to && at < to && end.orElseThrow().lastOffset() > from;
+            Optional<End> end = rest.stream()
+                    .filter(End.class::isInstance)
+                    .map(End.class::cast)
+                    .findFirst();
+            boolean isAborted = log.get(at) instanceof Write
+                    && end.isPresent()
+                    && !end.get().marker().commit();
+            anyOverlaps |=
+                    isAborted && from < to && at < to && end.orElseThrow().lastOffset() > from;
             if (at >= from && at < to) {
                 assertThat(aborted.contains(producer, at)).isEqualTo(isAborted);
             }
             if (end.isEmpty() && open.stream().noneMatch(known -> known.producerId() == producer)) {
-                open.add(new OpenTransaction(producer, EPOCH, at, rest.get(rest.size() - 1).lastOffset()));
+                open.add(new OpenTransaction(
+                        producer, EPOCH, at, rest.get(rest.size() - 1).lastOffset()));
             }
         }
         assertThat(aborted.isEmpty()).isEqualTo(!anyOverlaps);
@@ -127,7 +135,8 @@ class TransactionIndexTest {
         assertThat(write(7, 0, 2, 0)).isEqualTo(new WriteVerdict.Rejected(new SequenceVerdict.OutOfOrder(1)));
         for (int sequence = 1; sequence < 10; sequence++) {
             assertThat(write(7, 0, 2, sequence)).isInstanceOf(WriteVerdict.Append.class);
-            assertThat(write(7, 0, 2, 0)).isEqualTo(new WriteVerdict.Rejected(new SequenceVerdict.OutOfOrder(sequence + 1)));
+            assertThat(write(7, 0, 2, 0))
+                    .isEqualTo(new WriteVerdict.Rejected(new SequenceVerdict.OutOfOrder(sequence + 1)));
         }
     }
 
@@ -135,7 +144,8 @@ class TransactionIndexTest {
     void epochChangesOnlyBetweenTransactions() {
         write(7, 0, 1, 0);
         assertThat(write(7, 1, 2, 0)).isEqualTo(ENDED);
-        assertThat(state.propose(Optional.of(new ProducerBatch(7, EPOCH, 1, 1)), 1, List.of(), offset, 0)).isEqualTo(ENDED);
+        assertThat(state.propose(Optional.of(new ProducerBatch(7, EPOCH, 1, 1)), 1, List.of(), offset, 0))
+                .isEqualTo(ENDED);
         end(new TransactionMarker(7, (short) 1, 1, true));
         assertThat(state.describeProducers()).containsExactly(new ProducerDescription(7, (short) 1, -1, -1, -1));
         assertThat(write(7, 0, 2, 1)).isEqualTo(new WriteVerdict.Rejected(new SequenceVerdict.Fenced((short) 1)));
@@ -183,7 +193,8 @@ class TransactionIndexTest {
             write(producer, 0, 1, 0);
         }
         assertThat(write(9_999, 0, 1, 0))
-                .isEqualTo(new WriteVerdict.Rejected(new SequenceVerdict.TooManyTransactions(false, TransactionIndex.OPEN_MAX)));
+                .isEqualTo(new WriteVerdict.Rejected(
+                        new SequenceVerdict.TooManyTransactions(false, TransactionIndex.OPEN_MAX)));
         assertThat(write(0, 0, 1, 1)).isInstanceOf(WriteVerdict.Append.class);
 
         state = new ProducerState(Optional.empty());
@@ -192,7 +203,8 @@ class TransactionIndexTest {
             end(new TransactionMarker(7, EPOCH, number, false));
         }
         assertThat(write(8, 0, 1, 0))
-                .isEqualTo(new WriteVerdict.Rejected(new SequenceVerdict.TooManyTransactions(true, TransactionIndex.ABORTED_MAX)));
+                .isEqualTo(new WriteVerdict.Rejected(
+                        new SequenceVerdict.TooManyTransactions(true, TransactionIndex.ABORTED_MAX)));
         AbortedTransactions view = state.transactions().aborted(0, offset);
         state.advanceLogStartOffset(offset);
         assertThat(write(8, 0, 1, 0)).isInstanceOf(WriteVerdict.Append.class);
@@ -215,7 +227,9 @@ class TransactionIndexTest {
         WriteVerdict verdict = state.proposeTransactional(update, number, batch);
         if (verdict instanceof WriteVerdict.Append) {
             state.onAppended(entry(
-                    ++index, update, batch.isEmpty() ? List.of() : List.of(new Digest.SequencedBatch(batch.get(), offset, 0))));
+                    ++index,
+                    update,
+                    batch.isEmpty() ? List.of() : List.of(new Digest.SequencedBatch(batch.get(), offset, 0))));
             state.onCommitted(index);
             offset++;
         }

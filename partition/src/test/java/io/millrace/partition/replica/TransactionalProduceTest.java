@@ -67,6 +67,7 @@ class TransactionalProduceTest {
             assertThat(abort(leader, 7, 1)).isEqualTo(new Produced(0, 1, 1, true));
             assertThat(producers(leader)).containsExactly(new ProducerDescription(7, EPOCH, 1, 2, 2));
 
+            group.addedReplicas = 1; // the minimum is capped at the number of replicas
             group.reconfigureMinInSync(2);
             assertThat(write(leader, 7, 2, 2, "c")).isInstanceOf(PartitionReply.NotEnoughReplicas.class);
             assertThat(abort(leader, 7, 2)).isEqualTo(new Produced(0, 3, 1, false));
@@ -97,7 +98,8 @@ class TransactionalProduceTest {
                 leader.tell(new PartitionCommand.TransferLeadership(0, OptionalInt.of(lagging), replies.getRef()));
                 assertThat(reply()).isNotInstanceOf(PartitionReply.TransferFailed.class);
             });
-            ActorRef<PartitionCommand> next = group.awaitLeader(first.term()).leaderRef().orElseThrow();
+            ActorRef<PartitionCommand> next =
+                    group.awaitLeader(first.term()).leaderRef().orElseThrow();
             assertEnded(write(next, 7, 3, 1, "late"));
             assertThat(producers(next))
                     .containsExactly(
@@ -138,7 +140,8 @@ class TransactionalProduceTest {
                 brokers);
     }
 
-    private PartitionReply write(ActorRef<PartitionCommand> to, long producer, long number, int sequence, String value) {
+    private PartitionReply write(
+            ActorRef<PartitionCommand> to, long producer, long number, int sequence, String value) {
         RecordBatchBuilder builder = new RecordBatchBuilder(1 << 10).transactional(producer, EPOCH, sequence);
         builder.tryAppend(1_000, null, Bytes.utf8(value), List.of());
         return send(to, builder.build(), number);
@@ -149,7 +152,8 @@ class TransactionalProduceTest {
     }
 
     private PartitionReply send(ActorRef<PartitionCommand> to, Bytes batch, long number) {
-        to.tell(new PartitionCommand.Produce(0, Payload.wrap(batch.toByteArray()), 1, Payload.EMPTY, number, replies.getRef()));
+        to.tell(new PartitionCommand.Produce(
+                0, Payload.wrap(batch.toByteArray()), 1, Payload.EMPTY, number, replies.getRef()));
         return reply();
     }
 

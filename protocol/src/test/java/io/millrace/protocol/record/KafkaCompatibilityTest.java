@@ -144,6 +144,23 @@ class KafkaCompatibilityTest {
     }
 
     @Test
+    void kafkaReadsOurTransactionMarker() {
+        TransactionMarker marker = new TransactionMarker(9, (short) 2, 1L << 40, true);
+        Bytes bytes = marker.toBatch(1_000);
+
+        MutableRecordBatch batch = MemoryRecords.readableRecords(ByteBuffer.wrap(bytes.toByteArray()))
+                .batches()
+                .iterator()
+                .next();
+
+        batch.ensureValid();
+        assertThat(batch.isControlBatch() && batch.isTransactional()).isTrue();
+        assertThat(EndTransactionMarker.deserialize(batch.iterator().next()).controlType())
+                .isEqualTo(ControlRecordType.COMMIT);
+        assertThat(TransactionMarker.of(RecordBatch.at(bytes, 0))).isEqualTo(marker);
+    }
+
+    @Test
     void transactionMarkerIsControlBatchWithoutSequence() {
         MemoryRecords marker = MemoryRecords.withEndTransactionMarker(
                 9, (short) 2, new EndTransactionMarker(ControlRecordType.COMMIT, 1));
