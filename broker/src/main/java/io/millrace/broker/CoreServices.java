@@ -21,6 +21,9 @@ import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.runtime.CoordinatorManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
+import io.millrace.broker.coordinator.transaction.TransactionCoordinator;
+import io.millrace.broker.coordinator.transaction.state.TransactionStateMachine;
+import io.millrace.broker.observability.metrics.TransactionMeters;
 import io.millrace.broker.replicas.LocalReplicaHost;
 import io.millrace.broker.replicas.ReplicaManager;
 import io.millrace.broker.routing.BrokerReachability;
@@ -51,7 +54,7 @@ import java.util.function.Consumer;
 
 /**
  * The wiring of the services that make a broker a member of its cluster: membership monitors, the leader directory,
- * group coordinators, disk monitors, replicas and the controller singleton. The constructor starts them, in that order.
+ * coordinators, disk monitors, replicas and the controller singleton. The constructor starts them, in that order.
  *
  * <p>Confined to the {@link BrokerGuardian} actor, whose context spawns the actors.
  */
@@ -69,6 +72,7 @@ final class CoreServices {
 
     private final ActorRef<LeaderDirectory.Command> leaderDirectory;
     private final GroupStateMachine.Limits groupLimits;
+    private final TransactionCoordinator transactions;
     private final LocalReplicaHost replicas;
     private final ActorRef<ControllerCommand> controller;
 
@@ -90,6 +94,7 @@ final class CoreServices {
                 settings.groupOffsetsRetention().toMillis(),
                 settings.raft().staleLeaderMillisMax(),
                 settings.groupInitialRebalanceDelay().toMillis());
+        this.transactions = newTransactionCoordinator();
         ActorRef<LeaderObserved> leaderObserver = startCoordinators();
         startDiskMonitors();
         this.replicas = new LocalReplicaHost(
@@ -105,6 +110,10 @@ final class CoreServices {
 
     GroupStateMachine.Limits groupLimits() {
         return groupLimits;
+    }
+
+    TransactionCoordinator transactions() {
+        return transactions;
     }
 
     LocalReplicaHost replicas() {
@@ -168,12 +177,26 @@ final class CoreServices {
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(
-                CoordinatorManager.create(leaderDirectory, List.of(groups), coordinatorSettings), "coordinators");
+                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions), coordinatorSettings),
+                "coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
             coordinators.tell(new CoordinatorManager.Observed(observed));
             return Behaviors.same();
         });
         return context.spawn(forwarder, "leader-observer");
+    }
+
+    private TransactionCoordinator newTransactionCoordinator() {
+        TransactionMeters meters = resources.metrics().transactions();
+        TransactionCoordinator coordinator = new TransactionCoordinator(
+                TransactionStateMachine.Limits.withIdExpiration(
+                        settings.transactions().idExpiration().toMillis()),
+                settings.brokerId(),
+                System::currentTimeMillis,
+                meters::recordEnded);
+        meters.registerGauges(
+                coordinator::inProgress, () -> coordinator.oldestAgeMillis(SharedState.monotonicMillis()));
+        return coordinator;
     }
 
     private void startDiskMonitors() {

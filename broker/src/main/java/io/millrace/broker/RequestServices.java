@@ -15,6 +15,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.GroupLagCache;
+import io.millrace.broker.coordinator.transaction.MarkerWriter;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
@@ -82,8 +83,13 @@ final class RequestServices {
         GroupCoordinatorClient groups =
                 new GroupCoordinatorClient(topics::metadata, gateway, topicChanges, core.groupLimits());
         ProducerIdManager producerIds = new ProducerIdManager(system, core.controller(), settings.brokerId());
-        TransactionCoordinatorClient transactions =
-                new TransactionCoordinatorClient(topics::metadata, gateway, topicChanges, producerIds, 900_000);
+        TransactionCoordinatorClient transactions = new TransactionCoordinatorClient(
+                topics::metadata,
+                gateway,
+                topicChanges,
+                producerIds,
+                Math.toIntExact(settings.transactions().maxTimeout().toMillis()));
+        core.transactions().connect(new MarkerWriter(topics::metadata, gateway, groups, shared.clocks()::latestMillis));
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 

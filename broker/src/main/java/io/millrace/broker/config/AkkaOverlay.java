@@ -67,6 +67,7 @@ final class AkkaOverlay {
                 s.groupOffsetsRetention(),
                 s.kafkaConsumers(),
                 s.groupInitialRebalanceDelay(),
+                s.transactions(),
                 s.leaderBalance(),
                 s.followerRead(),
                 s.metricsTopicsMax(),

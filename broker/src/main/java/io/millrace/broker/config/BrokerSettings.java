@@ -71,6 +71,7 @@ public record BrokerSettings(
         Duration groupOffsetsRetention,
         KafkaConsumers kafkaConsumers,
         Duration groupInitialRebalanceDelay,
+        Transactions transactions,
         LeaderBalance leaderBalance,
         boolean followerRead,
         int metricsTopicsMax,
@@ -107,6 +108,14 @@ public record BrokerSettings(
 
     /** The timeouts that the broker sets for members that use Kafka's consumer protocol (KIP-848). */
     public record KafkaConsumers(Duration sessionTimeout, Duration heartbeatInterval) {}
+
+    /**
+     * The settings of the transaction coordinator.
+     *
+     * @param maxTimeout the longest transaction timeout that a producer may request
+     * @param idExpiration how long an unused transactional id is kept
+     */
+    public record Transactions(Duration maxTimeout, Duration idExpiration) {}
 
     /** The format of log lines. */
     public enum LogFormat {

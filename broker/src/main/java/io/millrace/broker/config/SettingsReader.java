@@ -111,6 +111,10 @@ final class SettingsReader {
                 config.durationBetween("groups.offsets-retention", Duration.ofMinutes(1), Duration.ofDays(3650)),
                 kafkaConsumers(),
                 config.durationBetween("groups.initial-rebalance-delay", Duration.ZERO, Duration.ofMinutes(1)),
+                new BrokerSettings.Transactions(
+                        config.durationBetween("transactions.max-timeout", Duration.ofSeconds(1), Duration.ofHours(12)),
+                        config.durationBetween(
+                                "transactions.id-expiration", Duration.ofMinutes(1), Duration.ofDays(3650))),
                 leaderBalance(),
                 config.flag("follower-read"),
                 config.intBetween("metrics.topics-max", 0, 100_000),

@@ -35,6 +35,7 @@ import io.millrace.partition.replica.api.CompactionPolicy;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.SegmentPolicy;
+import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
@@ -152,7 +153,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         && topic.replicas(id.partition()).contains(id.brokerId())
                         && topic.createdAt(id.partition()) > directory.registeredAt(),
                 otherReplicaCount(topic, id),
-                topicSettings.flush(),
+                // A lost decision could leave a transaction committed in only some of its partitions.
+                topic.name().equals(TopicName.TRANSACTIONS) ? FlushPolicy.COMMIT : topicSettings.flush(),
                 retention(topicSettings),
                 topicSettings.minInSyncReplicas(),
                 topicSettings

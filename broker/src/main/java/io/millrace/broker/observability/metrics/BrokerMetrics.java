@@ -61,6 +61,10 @@ public final class BrokerMetrics implements AutoCloseable {
         return replicas;
     }
 
+    public TransactionMeters transactions() {
+        return new TransactionMeters(registry);
+    }
+
     public TlsMeters tls() {
         return new TlsMeters(registry);
     }
