@@ -8,6 +8,8 @@ import static io.millrace.protocol.security.Operation.WRITE;
 import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.protocol.v1.BeginTransactionRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.broker.listener.http.RegisteredEndpoints;
@@ -51,7 +53,13 @@ class AuthorizationTest {
     private static final String COMMIT = "{'group':'$G','offsets':[{'topic':'$T'}]}";
     private static final String ACLS = "{'acls':[{'principal':'User:$U','operation':'READ','resourceType':'CLUSTER'}]}";
 
-    /** The bodies, by the first RPC of a row or by the request. $T, $G and $U are a topic, a group and a user. */
+    private static final String BY_ID = "{'transactionalId':'$G'}";
+    private static final String IN_TRANSACTION = "{'transaction':$X,";
+
+    /**
+     * The bodies, by the first RPC of a row or by the request. $T, $U and $X are a topic, a user and a transaction. $G is
+     * a group or a transactional id.
+     */
     private static final Map<String, String> BODIES = Map.ofEntries(
             entry("Produce", PRODUCE),
             entry("ProduceStream", "{'request':" + PRODUCE + "}"),
@@ -67,6 +75,11 @@ class AuthorizationTest {
             entry("DescribeGroup", "{'group':'$G'}"),
             entry("DeleteGroup", "{'group':'$G'}"),
             entry("ResetOffsets", "{'group':'$G','partitions':[{'topic':'$T'}],'earliest':true}"),
+            entry("BeginTransaction", BY_ID),
+            entry("CommitTransaction", "{'transaction':$X}"),
+            entry("AbortTransaction", "{'transaction':$X}"),
+            entry("DescribeTransaction", BY_ID),
+            entry("ForceAbortTransaction", BY_ID),
             entry("CreateTopic", "{'name':'$T','partitions':1,'replicationFactor':1}"),
             entry("AlterTopic", "{'name':'$T','partitions':2,'settings':{'retention.ms':'3600000'}}"),
             entry("DeleteTopic", "{'name':'$T'}"),
@@ -108,6 +121,7 @@ class AuthorizationTest {
 
     private String topic = "public";
     private String group = "";
+    private String transaction = "";
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
@@ -118,6 +132,7 @@ class AuthorizationTest {
         alice = client("alice", PASSWORD);
         anonymous = new AnyRequestClient(broker, Optional.empty(), Optional.empty());
         prepare("CreateUser", body("CreateUser").replace("$U", "alice"));
+        prepare("CreateTopic", body("CreateTopic").replace("$T", "ledger"));
         for (String name : List.of("public", "secret")) {
             prepare("CreateTopic", body("CreateTopic").replace("$T", name));
             prepare("Produce", PRODUCE.replace("$T", name));
@@ -168,7 +183,7 @@ class AuthorizationTest {
         String rpc = name.contains(" /") && !row.rpcs().isEmpty() ? row.rpcs().get(0) : name.replace("native ", "");
         prepareFor(rpc, row);
         String request =
-                name.replace("{topic}", topic).replace("{group}", group).replace("{partition}", "0");
+                name.replace("{topic}", topic).replace("{group}", group).replace("{id}", group).replace("{partition}", "0");
         String json = fill(body(rpc));
 
         String unauthenticated = reason(anonymous.send(request, json));
@@ -237,7 +252,51 @@ class AuthorizationTest {
             prepare("CreateUser", fill(body("CreateUser")));
         } else if (row.requires().contains("group")) {
             prepare("CommitOffsets", fill(COMMIT));
+        } else if (row.requires().contains("transactional id")) {
+            beginTransaction();
+            prepare("Produce", inTransaction(PRODUCE));
         }
+    }
+
+    /** Selects a topic of its own, because an open transaction blocks readers. */
+    private void beginTransaction() {
+        topic = "ledger";
+        var begun = TransactionServiceGrpc.newBlockingStub(broker.channel())
+                .beginTransaction(BeginTransactionRequest.newBuilder().setTransactionalId(group).setTimeoutMillis(600_000).build())
+                .getTransaction();
+        transaction = "{'transactionalId':'" + group + "','producerId':" + begun.getProducerId() + ",'producerEpoch':"
+                + begun.getProducerEpoch() + "}";
+    }
+
+    private String inTransaction(String body) {
+        return fill(IN_TRANSACTION + body.substring(1));
+    }
+
+    @Test
+    void writesInATransactionAlsoNeedItsTransactionalId() throws Exception {
+        beginTransaction();
+        Acl id = allow(WRITE, Resource.transactionalId(group));
+        Map<String, String> writes = Map.of("Produce", inTransaction(PRODUCE), "CommitOffsets", inTransaction(COMMIT));
+
+        grant(allow(ALL, Resource.topic(topic)), allow(ALL, Resource.group(group)));
+        for (var write : writes.entrySet()) {
+            assertThat(alice.send(write.getKey(), write.getValue())).contains(DENIED, "TRANSACTIONAL_ID");
+        }
+        grant(id);
+        for (var write : writes.entrySet()) {
+            assertThat(reason(alice.send(write.getKey(), write.getValue()))).isEqualTo(DENIED);
+        }
+        assertThat(admin.send("DescribeTransaction", fill(BY_ID))).contains("EMPTY");
+        grant(id, allow(ALL, Resource.topic(topic)), allow(ALL, Resource.group(group)));
+        for (var write : writes.entrySet()) {
+            assertThat(reason(alice.send(write.getKey(), write.getValue()))).isEmpty();
+        }
+        assertThat(alice.send("DescribeTransaction", fill(BY_ID))).contains(topic, "groups");
+
+        grant(id);
+        assertThat(alice.send("DescribeTransaction", fill(BY_ID))).contains("ONGOING").doesNotContain(topic, "groups");
+        grant(allow(Operation.ALTER, Resource.CLUSTER));
+        assertThat(reason(alice.send("ForceAbortTransaction", fill(BY_ID)))).isEmpty();
     }
 
     private static void assertOnlyBrokersMaySend(String request) throws Exception {
@@ -471,7 +530,7 @@ class AuthorizationTest {
     }
 
     private String fill(String json) {
-        return json.replace("$T", topic).replace("$G", group).replace("$U", "user-" + tests);
+        return json.replace("$X", transaction).replace("$T", topic).replace("$G", group).replace("$U", "user-" + tests);
     }
 
     private Resource resource(Resource.Type type) {

@@ -2,6 +2,8 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.protocol.v1.TransactionServiceGrpc;
+import io.millrace.protocol.v1.BeginTransactionRequest;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -42,7 +44,14 @@ class ManagementTest extends SingleBrokerTestBase {
         topic = newTopic(1);
         messages.produce(records(topic, 0, value("x"), value("y")));
         commit("readers", topic, 1);
-        awaitHealthy(); // the new groups topic is still electing leaders
+        openTransaction("writer");
+        awaitHealthy(); // the new internal topics are still electing leaders
+    }
+
+    private static void openTransaction(String id) {
+        var begun = TransactionServiceGrpc.newBlockingStub(broker.channel())
+                .beginTransaction(BeginTransactionRequest.newBuilder().setTransactionalId(id).setTimeoutMillis(600_000).build());
+        messages.produce(records(newTopic(1), 0, value("x")).toBuilder().setTransaction(begun.getTransaction()).build());
     }
 
     private static JsonNode awaitHealthy() throws Exception {
@@ -97,7 +106,7 @@ class ManagementTest extends SingleBrokerTestBase {
 
     @Test
     void everyGetEndpointMatchesSpecification() throws Exception {
-        Map<String, String> examples = Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers");
+        Map<String, String> examples = Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers", "{id}", "writer");
         List<String> pages = openApi.operations().stream()
                 .filter(operation -> operation.startsWith("GET "))
                 .toList();
@@ -278,6 +287,16 @@ class ManagementTest extends SingleBrokerTestBase {
                 .isEqualTo(200);
         assertThat(postAction("delete-group", "{\"group\": \"movers\"}").statusCode())
                 .isEqualTo(404);
+    }
+
+    @Test
+    void openTransactionCanBeAborted() throws Exception {
+        openTransaction("jobs/1");
+        String body = "{\"transactionalId\": \"jobs/1\"}";
+
+        assertThat(broker.http("/api/v1/transactions/jobs%2F1").body()).contains("TRANSACTION_STATE_ONGOING");
+        assertThat(json(postAction("abort-transaction", body)).path("state").asText()).endsWith("_ABORT");
+        assertThat(postAction("abort-transaction", body.replace("1", "2")).statusCode()).isEqualTo(404);
     }
 
     @Test

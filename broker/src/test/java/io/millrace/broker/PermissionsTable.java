@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 /** The tables of {@code docs/reference/permissions.md}. */
 final class PermissionsTable {
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
-    private static final Pattern RIGHT = Pattern.compile("`(\\w+)` on the (\\w+)");
+    private static final Pattern RIGHT = Pattern.compile("`(\\w+)` on the (transactional id|\\w+)");
 
     record Right(Operation operation, Resource.Type type) {}
 
@@ -26,7 +26,7 @@ final class PermissionsTable {
                     .results()
                     .map(right -> new Right(
                             Operation.valueOf(right.group(1)),
-                            Resource.Type.valueOf(right.group(2).toUpperCase(Locale.ROOT))))
+                            Resource.Type.valueOf(right.group(2).replace(' ', '_').toUpperCase(Locale.ROOT))))
                     .toList();
         }
     }

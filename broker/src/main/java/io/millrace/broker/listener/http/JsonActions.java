@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.http;
 
+import io.millrace.protocol.v1.ForceAbortTransactionRequest;
 import com.google.protobuf.Message;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.AdminApi;
@@ -104,6 +105,7 @@ final class JsonActions {
                 cluster::alterBrokerConfig);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
+        actions.add("abort-transaction", ForceAbortTransactionRequest.getDefaultInstance(), apis.transactions()::forceAbortTransaction);
         actions.addForCluster(
                 "create-user", Operation.ALTER, CreateUserRequest.getDefaultInstance(), security::createUser);
         actions.addForCluster(

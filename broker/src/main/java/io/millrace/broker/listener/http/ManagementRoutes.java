@@ -24,8 +24,9 @@ import java.util.stream.Stream;
 
 /**
  * The router that dispatches HTTP requests to an {@link HttpEndpoint}. The endpoints are defined in
- * {@link ProbeEndpoints}, {@link ClusterEndpoints}, {@link ProcessEndpoints}, {@link SecurityEndpoints} and
- * {@link ActionEndpoints}. Akka Management creates this class by its name in {@code reference.conf}.
+ * {@link ProbeEndpoints}, {@link ClusterEndpoints}, {@link TransactionEndpoints}, {@link ProcessEndpoints},
+ * {@link SecurityEndpoints} and {@link ActionEndpoints}. Akka Management creates this class by its name in
+ * {@code reference.conf}.
  */
 public final class ManagementRoutes extends AllDirectives implements ManagementRouteProvider {
     private final List<HttpEndpoint> endpoints;
@@ -45,6 +46,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return Stream.of(
                         ProbeEndpoints.endpoints(components),
                         ClusterEndpoints.endpoints(components.apis().inspection()),
+TransactionEndpoints.endpoints(components.apis().transactions()),
                         ProcessEndpoints.endpoints(components.apis()),
                         SecurityEndpoints.endpoints(components.apis().security()),
                         ActionEndpoints.endpoints(components))

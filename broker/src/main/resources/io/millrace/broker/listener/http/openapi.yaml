@@ -30,11 +30,11 @@ servers:
 security: [{}, {password: []}, {token: []}, {certificate: []}]
 tags:
   - {name: probes, description: Probes and metrics for orchestrators and monitoring systems}
-  - {name: cluster, description: "Brokers, topics and groups, as known to this broker"}
+  - {name: cluster, description: "Brokers, topics, groups and transactions, as known to this broker"}
   - {name: process, description: The state of this broker's process}
   - {name: security, description: "SecurityService calls as JSON: users, ACL rules and quotas"}
   - name: changes
-    description: "AdminService and GroupService calls as JSON, with the same messages, validation and errors as gRPC"
+    description: "Administrative calls as JSON, with the same messages, validation and errors as gRPC"
 paths:
   /alive:
     get:
@@ -206,6 +206,27 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
         "404": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Error"}
+  /api/v1/transactions:
+    get:
+      tags: [cluster]
+      operationId: listTransactions
+      summary: List the transactional ids (TransactionService.ListTransactions)
+      responses:
+        "200":
+          description: The transactional ids, ordered by name and without their partitions and groups
+          content: {application/json: {schema: {$ref: "#/components/schemas/Transactions"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/transactions/{id}:
+    get:
+      tags: [cluster]
+      operationId: describeTransaction
+      summary: Get the current or latest transaction of a transactional id (TransactionService.DescribeTransaction)
+      parameters: [{name: id, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: The transaction
+          content: {application/json: {schema: {$ref: "#/components/schemas/Transaction"}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/configuration:
     get:
       tags: [process]
@@ -717,6 +738,27 @@ paths:
             example: {group: billing}
       responses:
         "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/abort-transaction:
+    post:
+      tags: [changes]
+      operationId: abortTransaction
+      summary: Abort the open transaction of a transactional id (TransactionService.ForceAbortTransaction)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [transactionalId]
+              additionalProperties: false
+              properties:
+                transactionalId: {type: string}
+            example: {transactionalId: billing-1}
+      responses:
+        "200":
+          description: The transaction after the decision to abort it
+          content: {application/json: {schema: {$ref: "#/components/schemas/Transaction"}}}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/reset-offsets:
     post:
@@ -1651,6 +1693,43 @@ components:
           enum: ["OFF", ERROR, WARN, INFO, DEBUG, TRACE, INHERIT]
           description: INHERIT uses the level of the parent logger
       example: {logger: io.millrace.partition, level: DEBUG}
+    Transaction:
+      type: object
+      required:
+        [transactionalId, state, producerId, producerEpoch, timeoutMillis, openMillis, partitions, groups, coordinator]
+      additionalProperties: false
+      properties:
+        transactionalId: {type: string}
+        state:
+          enum:
+            - TRANSACTION_STATE_EMPTY
+            - TRANSACTION_STATE_ONGOING
+            - TRANSACTION_STATE_PREPARE_COMMIT
+            - TRANSACTION_STATE_PREPARE_ABORT
+            - TRANSACTION_STATE_COMPLETE_COMMIT
+            - TRANSACTION_STATE_COMPLETE_ABORT
+        producerId: {type: integer}
+        producerEpoch: {type: integer}
+        timeoutMillis: {type: integer}
+        openMillis: {type: integer, description: 0 unless the transaction is open or being completed}
+        partitions:
+          type: array
+          description: The partitions of an open transaction, or those that still need a marker
+          items:
+            type: object
+            required: [topic, partition]
+            additionalProperties: false
+            properties:
+              topic: {type: string}
+              partition: {type: integer}
+        groups: {type: array, items: {type: string}, description: The groups whose offsets are part of the transaction}
+        coordinator: {type: integer, description: The id of the coordinating broker}
+    Transactions:
+      type: object
+      required: [transactions]
+      additionalProperties: false
+      properties:
+        transactions: {type: array, items: {$ref: "#/components/schemas/Transaction"}}
     Identity:
       type: object
       required: [principal, mechanism, superUser]
