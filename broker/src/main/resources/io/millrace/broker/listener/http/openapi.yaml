@@ -1514,6 +1514,8 @@ components:
         - highWatermark
         - logEndOffset
         - sizeBytes
+        - lastStableOffset
+        - openTransactions
         - proposed
         - peers
       additionalProperties: false
@@ -1535,6 +1537,8 @@ components:
         highWatermark: {$ref: "#/components/schemas/Count"}
         logEndOffset: {$ref: "#/components/schemas/Count"}
         sizeBytes: {$ref: "#/components/schemas/Count"}
+        lastStableOffset: {$ref: "#/components/schemas/Count"}
+        openTransactions: {$ref: "#/components/schemas/Count"}
         proposed:
           type: object
           required: [proposals, requests, records]
