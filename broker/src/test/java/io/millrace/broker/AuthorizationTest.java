@@ -8,8 +8,6 @@ import static io.millrace.protocol.security.Operation.WRITE;
 import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.protocol.v1.TransactionServiceGrpc;
-import io.millrace.protocol.v1.BeginTransactionRequest;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.broker.listener.http.RegisteredEndpoints;
@@ -20,9 +18,11 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.CreateAclsRequest;
 import io.millrace.protocol.v1.DeleteAclsRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -182,8 +182,10 @@ class AuthorizationTest {
         PermissionsTable.Row row = Objects.requireNonNull(table.get(name), name + " has no row in permissions.md");
         String rpc = name.contains(" /") && !row.rpcs().isEmpty() ? row.rpcs().get(0) : name.replace("native ", "");
         prepareFor(rpc, row);
-        String request =
-                name.replace("{topic}", topic).replace("{group}", group).replace("{id}", group).replace("{partition}", "0");
+        String request = name.replace("{topic}", topic)
+                .replace("{group}", group)
+                .replace("{id}", group)
+                .replace("{partition}", "0");
         String json = fill(body(rpc));
 
         String unauthenticated = reason(anonymous.send(request, json));
@@ -262,7 +264,10 @@ class AuthorizationTest {
     private void beginTransaction() {
         topic = "ledger";
         var begun = TransactionServiceGrpc.newBlockingStub(broker.channel())
-                .beginTransaction(BeginTransactionRequest.newBuilder().setTransactionalId(group).setTimeoutMillis(600_000).build())
+                .beginTransaction(BeginTransactionRequest.newBuilder()
+                        .setTransactionalId(group)
+                        .setTimeoutMillis(600_000)
+                        .build())
                 .getTransaction();
         transaction = "{'transactionalId':'" + group + "','producerId':" + begun.getProducerId() + ",'producerEpoch':"
                 + begun.getProducerEpoch() + "}";
@@ -294,7 +299,9 @@ class AuthorizationTest {
         assertThat(alice.send("DescribeTransaction", fill(BY_ID))).contains(topic, "groups");
 
         grant(id);
-        assertThat(alice.send("DescribeTransaction", fill(BY_ID))).contains("ONGOING").doesNotContain(topic, "groups");
+        assertThat(alice.send("DescribeTransaction", fill(BY_ID)))
+                .contains("ONGOING")
+                .doesNotContain(topic, "groups");
         grant(allow(Operation.ALTER, Resource.CLUSTER));
         assertThat(reason(alice.send("ForceAbortTransaction", fill(BY_ID)))).isEmpty();
     }
@@ -530,7 +537,10 @@ class AuthorizationTest {
     }
 
     private String fill(String json) {
-        return json.replace("$X", transaction).replace("$T", topic).replace("$G", group).replace("$U", "user-" + tests);
+        return json.replace("$X", transaction)
+                .replace("$T", topic)
+                .replace("$G", group)
+                .replace("$U", "user-" + tests);
     }
 
     private Resource resource(Resource.Type type) {

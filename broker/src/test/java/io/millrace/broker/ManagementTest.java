@@ -2,16 +2,16 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.protocol.v1.TransactionServiceGrpc;
-import io.millrace.protocol.v1.BeginTransactionRequest;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.broker.listener.http.RegisteredEndpoints;
+import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -50,8 +50,13 @@ class ManagementTest extends SingleBrokerTestBase {
 
     private static void openTransaction(String id) {
         var begun = TransactionServiceGrpc.newBlockingStub(broker.channel())
-                .beginTransaction(BeginTransactionRequest.newBuilder().setTransactionalId(id).setTimeoutMillis(600_000).build());
-        messages.produce(records(newTopic(1), 0, value("x")).toBuilder().setTransaction(begun.getTransaction()).build());
+                .beginTransaction(BeginTransactionRequest.newBuilder()
+                        .setTransactionalId(id)
+                        .setTimeoutMillis(600_000)
+                        .build());
+        messages.produce(records(newTopic(1), 0, value("x")).toBuilder()
+                .setTransaction(begun.getTransaction())
+                .build());
     }
 
     private static JsonNode awaitHealthy() throws Exception {
@@ -106,7 +111,8 @@ class ManagementTest extends SingleBrokerTestBase {
 
     @Test
     void everyGetEndpointMatchesSpecification() throws Exception {
-        Map<String, String> examples = Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers", "{id}", "writer");
+        Map<String, String> examples =
+                Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers", "{id}", "writer");
         List<String> pages = openApi.operations().stream()
                 .filter(operation -> operation.startsWith("GET "))
                 .toList();
@@ -295,8 +301,10 @@ class ManagementTest extends SingleBrokerTestBase {
         String body = "{\"transactionalId\": \"jobs/1\"}";
 
         assertThat(broker.http("/api/v1/transactions/jobs%2F1").body()).contains("TRANSACTION_STATE_ONGOING");
-        assertThat(json(postAction("abort-transaction", body)).path("state").asText()).endsWith("_ABORT");
-        assertThat(postAction("abort-transaction", body.replace("1", "2")).statusCode()).isEqualTo(404);
+        assertThat(json(postAction("abort-transaction", body)).path("state").asText())
+                .endsWith("_ABORT");
+        assertThat(postAction("abort-transaction", body.replace("1", "2")).statusCode())
+                .isEqualTo(404);
     }
 
     @Test

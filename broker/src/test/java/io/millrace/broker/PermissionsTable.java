@@ -26,7 +26,8 @@ final class PermissionsTable {
                     .results()
                     .map(right -> new Right(
                             Operation.valueOf(right.group(1)),
-                            Resource.Type.valueOf(right.group(2).replace(' ', '_').toUpperCase(Locale.ROOT))))
+                            Resource.Type.valueOf(
+                                    right.group(2).replace(' ', '_').toUpperCase(Locale.ROOT))))
                     .toList();
         }
     }

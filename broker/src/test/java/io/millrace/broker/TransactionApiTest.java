@@ -73,7 +73,9 @@ class TransactionApiTest extends SingleBrokerTestBase {
         assertThat(committed(0)).isEmpty();
         assertThat(read(0, Isolation.READ_UNCOMMITTED)).containsExactly("a", "plain");
         assertThat(describe().getState()).isEqualTo(TransactionState.TRANSACTION_STATE_ONGOING);
-        assertThat(describe().getPartitionsList()).extracting(TransactionPartition::getPartition).containsExactly(0, 1);
+        assertThat(describe().getPartitionsList())
+                .extracting(TransactionPartition::getPartition)
+                .containsExactly(0, 1);
         assertThat(listed(TransactionState.TRANSACTION_STATE_ONGOING)).contains(topic);
 
         commit(transaction);
@@ -124,7 +126,9 @@ class TransactionApiTest extends SingleBrokerTestBase {
         assertThat(failure(() -> write(old, 0, "zombie")).reason()).isEqualTo(PRODUCER_FENCED);
         assertThat(failure(() -> sendOffset(old, 0)).reason()).isEqualTo(PRODUCER_FENCED);
         assertThat(failure(() -> commit(old)).reason()).isEqualTo(PRODUCER_FENCED);
-        assertThat(failure(() -> transactions.beginTransaction(beginRequest().setPrevious(old).build())).reason())
+        assertThat(failure(() -> transactions.beginTransaction(
+                                beginRequest().setPrevious(old).build()))
+                        .reason())
                 .isEqualTo(PRODUCER_FENCED);
         write(current, 0, "new");
         commit(current);
@@ -134,8 +138,9 @@ class TransactionApiTest extends SingleBrokerTestBase {
     @Test
     void timeoutAbortsTheTransactionAndReleasesReaders() {
         // The broker may be so slow that the transaction ends before its record is written.
-        Transaction transaction =
-                transactions.beginTransaction(beginRequest().setTimeoutMillis(200).build()).getTransaction();
+        Transaction transaction = transactions
+                .beginTransaction(beginRequest().setTimeoutMillis(200).build())
+                .getTransaction();
         try (Writer writer = new Writer()) {
             writer.send(request(transaction, 0, "slow"));
             assertThat(writer.nextError()).isIn(ErrorReason.ERROR_REASON_UNSPECIFIED, TRANSACTION_ABORTED);
@@ -145,7 +150,8 @@ class TransactionApiTest extends SingleBrokerTestBase {
         long offset = 0;
         FetchResponse fetched;
         do {
-            fetched = messages.fetch(fetch(topic, 0, offset).setMaxWaitMillis(10_000).build());
+            fetched = messages.fetch(
+                    fetch(topic, 0, offset).setMaxWaitMillis(10_000).build());
             offset = fetched.getNextOffset();
         } while (values(fetched).isEmpty());
 
@@ -213,7 +219,8 @@ class TransactionApiTest extends SingleBrokerTestBase {
     @Test
     void pipelinedWritesKeepTheirOrderWhileTheyWaitForTheCoordinator() {
         Transaction transaction = begin();
-        List<String> values = IntStream.range(0, 100).mapToObj(Integer::toString).toList();
+        List<String> values =
+                IntStream.range(0, 100).mapToObj(Integer::toString).toList();
         try (Writer writer = new Writer()) {
             values.forEach(value -> writer.send(request(transaction, 0, value)));
             values.forEach(value -> assertThat(writer.nextError()).isEqualTo(ErrorReason.ERROR_REASON_UNSPECIFIED));
@@ -227,7 +234,8 @@ class TransactionApiTest extends SingleBrokerTestBase {
     void transactionCommitsAfterOneOfItsTopicsWasDeleted() {
         String deleted = newTopic(1);
         Transaction transaction = begin();
-        ProduceRequest toDeleted = request(transaction, 0, "gone").toBuilder().setTopic(deleted).build();
+        ProduceRequest toDeleted =
+                request(transaction, 0, "gone").toBuilder().setTopic(deleted).build();
         messages.produce(toDeleted);
         write(transaction, 0, "kept");
 
@@ -244,10 +252,14 @@ class TransactionApiTest extends SingleBrokerTestBase {
 
     @Test
     void operatorAbortsAnOpenTransactionAndTheProducerContinues() {
-        ForceAbortTransactionRequest force = ForceAbortTransactionRequest.newBuilder().setTransactionalId(topic).build();
-        assertThat(failure(() -> transactions.forceAbortTransaction(force)).reason()).isEqualTo(UNKNOWN_TRANSACTIONAL_ID);
+        ForceAbortTransactionRequest force = ForceAbortTransactionRequest.newBuilder()
+                .setTransactionalId(topic)
+                .build();
+        assertThat(failure(() -> transactions.forceAbortTransaction(force)).reason())
+                .isEqualTo(UNKNOWN_TRANSACTIONAL_ID);
         Transaction transaction = begin();
-        assertThat(failure(() -> transactions.forceAbortTransaction(force)).reason()).isEqualTo(INVALID_TRANSACTION_STATE);
+        assertThat(failure(() -> transactions.forceAbortTransaction(force)).reason())
+                .isEqualTo(INVALID_TRANSACTION_STATE);
         write(transaction, 0, "stuck");
 
         transactions.forceAbortTransaction(force);
@@ -274,7 +286,8 @@ class TransactionApiTest extends SingleBrokerTestBase {
                 new TransactionMarker(producerId, epoch, 1, true).toBatch(42))) {
             assertThat(failure(() -> writeBatch(transaction, invalid)).reason()).isEqualTo(INVALID_REQUEST);
         }
-        assertThat(failure(() -> messages.produce(batches(topic, valid))).reason()).isEqualTo(INVALID_REQUEST);
+        assertThat(failure(() -> messages.produce(batches(topic, valid))).reason())
+                .isEqualTo(INVALID_REQUEST);
 
         assertThat(writeBatch(transaction, valid).getDuplicate()).isFalse();
         assertThat(writeBatch(transaction, valid).getDuplicate()).isTrue();
@@ -285,20 +298,36 @@ class TransactionApiTest extends SingleBrokerTestBase {
     @Test
     void invalidIdentitiesAndTimeoutsAreRejected() {
         Transaction own = begin();
-        Transaction other = transactions.beginTransaction(beginRequest().setTransactionalId(topic + "-other").build()).getTransaction();
+        Transaction other = transactions
+                .beginTransaction(
+                        beginRequest().setTransactionalId(topic + "-other").build())
+                .getTransaction();
         for (BeginTransactionRequest.Builder invalid : List.of(
                 beginRequest().setTransactionalId(""),
                 beginRequest().setTransactionalId("é".repeat(128)),
                 beginRequest().setTimeoutMillis(900_001),
                 beginRequest().setTimeoutMillis(-1),
                 beginRequest().setPrevious(other))) {
-            assertThat(failure(() -> transactions.beginTransaction(invalid.build())).reason()).isEqualTo(INVALID_REQUEST);
+            assertThat(failure(() -> transactions.beginTransaction(invalid.build()))
+                            .reason())
+                    .isEqualTo(INVALID_REQUEST);
         }
 
-        assertThat(failure(() -> commit(own.toBuilder().setProducerEpoch(1 << 16).build())).reason()).isEqualTo(INVALID_REQUEST);
-        assertThat(failure(() -> write(own.toBuilder().setTransactionalId("unused").build(), 0, "a")).reason())
+        assertThat(failure(() ->
+                                commit(own.toBuilder().setProducerEpoch(1 << 16).build()))
+                        .reason())
+                .isEqualTo(INVALID_REQUEST);
+        assertThat(failure(() -> write(
+                                own.toBuilder().setTransactionalId("unused").build(), 0, "a"))
+                        .reason())
                 .isEqualTo(UNKNOWN_TRANSACTIONAL_ID);
-        assertThat(failure(() -> write(own.toBuilder().setProducerId(other.getProducerId()).build(), 0, "a")).reason())
+        assertThat(failure(() -> write(
+                                own.toBuilder()
+                                        .setProducerId(other.getProducerId())
+                                        .build(),
+                                0,
+                                "a"))
+                        .reason())
                 .isEqualTo(PRODUCER_FENCED);
         assertThat(read(0, Isolation.READ_UNCOMMITTED)).isEmpty();
     }
@@ -324,16 +353,25 @@ class TransactionApiTest extends SingleBrokerTestBase {
     }
 
     private TransactionDescription describe() {
-        return transactions.describeTransaction(DescribeTransactionRequest.newBuilder().setTransactionalId(topic).build());
+        return transactions.describeTransaction(DescribeTransactionRequest.newBuilder()
+                .setTransactionalId(topic)
+                .build());
     }
 
     private List<String> listed(TransactionState state) {
-        return transactions.listTransactions(ListTransactionsRequest.newBuilder().addStates(state).build())
-                .getTransactionsList().stream().map(TransactionDescription::getTransactionalId).toList();
+        return transactions
+                .listTransactions(
+                        ListTransactionsRequest.newBuilder().addStates(state).build())
+                .getTransactionsList()
+                .stream()
+                .map(TransactionDescription::getTransactionalId)
+                .toList();
     }
 
     private ProduceRequest request(Transaction transaction, int partition, String value) {
-        return records(topic, partition, value(value)).toBuilder().setTransaction(transaction).build();
+        return records(topic, partition, value(value)).toBuilder()
+                .setTransaction(transaction)
+                .build();
     }
 
     private void write(Transaction transaction, int partition, String value) {
@@ -341,12 +379,14 @@ class TransactionApiTest extends SingleBrokerTestBase {
     }
 
     private ProduceResponse writeBatch(Transaction transaction, Bytes batch) {
-        return messages.produce(batches(topic, batch).toBuilder().setTransaction(transaction).build());
+        return messages.produce(
+                batches(topic, batch).toBuilder().setTransaction(transaction).build());
     }
 
     private static Bytes transactionalBatch(long producerId, short epoch, int sequence) {
         RecordBatchBuilder builder = new RecordBatchBuilder(MIB).transactional(producerId, epoch, sequence);
-        assertThat(builder.tryAppend(42, null, Bytes.utf8("encoded"), List.of())).isTrue();
+        assertThat(builder.tryAppend(42, null, Bytes.utf8("encoded"), List.of()))
+                .isTrue();
         return builder.build();
     }
 
@@ -359,12 +399,17 @@ class TransactionApiTest extends SingleBrokerTestBase {
     }
 
     private List<Long> offsets(boolean requireStable) {
-        return groups.fetchOffsets(FetchOffsetsRequest.newBuilder()
+        return groups
+                .fetchOffsets(FetchOffsetsRequest.newBuilder()
                         .setGroup(topic)
-                        .addPartitions(TopicPartitions.newBuilder().setTopic(topic).addPartitions(0))
+                        .addPartitions(
+                                TopicPartitions.newBuilder().setTopic(topic).addPartitions(0))
                         .setRequireStable(requireStable)
                         .build())
-                .getOffsetsList().stream().map(offset -> offset.getOffset()).toList();
+                .getOffsetsList()
+                .stream()
+                .map(offset -> offset.getOffset())
+                .toList();
     }
 
     private List<String> committed(int partition) {
@@ -372,11 +417,14 @@ class TransactionApiTest extends SingleBrokerTestBase {
     }
 
     private List<String> read(int partition, Isolation isolation) {
-        return values(messages.fetch(fetch(topic, partition, 0).setIsolation(isolation).build()));
+        return values(messages.fetch(
+                fetch(topic, partition, 0).setIsolation(isolation).build()));
     }
 
     private static List<String> values(FetchResponse response) {
-        return response.getRecordsList().stream().map(record -> record.getValue().toStringUtf8()).toList();
+        return response.getRecordsList().stream()
+                .map(record -> record.getValue().toStringUtf8())
+                .toList();
     }
 
     /** A produce stream. */
@@ -386,7 +434,8 @@ class TransactionApiTest extends SingleBrokerTestBase {
                 MessageServiceGrpc.newStub(broker.channel()).produceStream(this);
 
         void send(ProduceRequest request) {
-            requests.onNext(ProduceStreamRequest.newBuilder().setRequest(request).build());
+            requests.onNext(
+                    ProduceStreamRequest.newBuilder().setRequest(request).build());
         }
 
         /** Returns the next response's error, which is ERROR_REASON_UNSPECIFIED for a success. */

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.protocol.v1.ForceAbortTransactionRequest;
 import com.google.protobuf.Message;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.AdminApi;
@@ -26,6 +25,7 @@ import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DeleteUserRequest;
 import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.ForceAbortTransactionRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
@@ -105,7 +105,10 @@ final class JsonActions {
                 cluster::alterBrokerConfig);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
-        actions.add("abort-transaction", ForceAbortTransactionRequest.getDefaultInstance(), apis.transactions()::forceAbortTransaction);
+        actions.add(
+                "abort-transaction",
+                ForceAbortTransactionRequest.getDefaultInstance(),
+                apis.transactions()::forceAbortTransaction);
         actions.addForCluster(
                 "create-user", Operation.ALTER, CreateUserRequest.getDefaultInstance(), security::createUser);
         actions.addForCluster(

@@ -46,7 +46,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return Stream.of(
                         ProbeEndpoints.endpoints(components),
                         ClusterEndpoints.endpoints(components.apis().inspection()),
-TransactionEndpoints.endpoints(components.apis().transactions()),
+                        TransactionEndpoints.endpoints(components.apis().transactions()),
                         ProcessEndpoints.endpoints(components.apis()),
                         SecurityEndpoints.endpoints(components.apis().security()),
                         ActionEndpoints.endpoints(components))

@@ -11,8 +11,14 @@ final class TransactionEndpoints {
 
     static List<HttpEndpoint> endpoints(TransactionApi api) {
         return List.of(
-                HttpEndpoint.asyncJson("/api/v1/transactions", request -> api.listTransactions(ListTransactionsRequest.getDefaultInstance(), request.caller()).thenApply(ProtoJson::fields)),
+                HttpEndpoint.asyncJson("/api/v1/transactions", request -> api.listTransactions(
+                                ListTransactionsRequest.getDefaultInstance(), request.caller())
+                        .thenApply(ProtoJson::fields)),
                 HttpEndpoint.asyncJson("/api/v1/transactions/{id}", request -> api.describeTransaction(
-                    DescribeTransactionRequest.newBuilder().setTransactionalId(request.parameter(0)).build(), request.caller()).thenApply(ProtoJson::fields)));
+                                DescribeTransactionRequest.newBuilder()
+                                        .setTransactionalId(request.parameter(0))
+                                        .build(),
+                                request.caller())
+                        .thenApply(ProtoJson::fields)));
     }
 }

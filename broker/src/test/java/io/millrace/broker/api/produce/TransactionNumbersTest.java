@@ -29,7 +29,8 @@ class TransactionNumbersTest {
     private CompletableFuture<String> write(int partition, int epoch) {
         int write = writes++;
         return numbers.write(
-                        new TransactionNumbers.Key(new TransactionalWrite("id", addPartition), new PartitionKey(1, partition)),
+                        new TransactionNumbers.Key(
+                                new TransactionalWrite("id", addPartition), new PartitionKey(1, partition)),
                         new ProducerIdentity(7, (short) epoch),
                         () -> {
                             lookups.add(new CompletableFuture<>());
@@ -51,12 +52,14 @@ class TransactionNumbersTest {
 
     private static ApiError errorOf(CompletableFuture<String> result) {
         assertThat(result).isCompletedExceptionally();
-        return result.handle((value, thrown) -> ((ApiException) ApiException.unwrap(thrown)).error()).join();
+        return result.handle((value, thrown) -> ((ApiException) ApiException.unwrap(thrown)).error())
+                .join();
     }
 
     @Test
     void manyWaitingWritesShareOneLookupAndKeepTheirOrder() {
-        List<CompletableFuture<String>> results = IntStream.range(0, 20_000).mapToObj(i -> write(0, 0)).toList();
+        List<CompletableFuture<String>> results =
+                IntStream.range(0, 20_000).mapToObj(i -> write(0, 0)).toList();
         assertThat(sent).isEmpty();
 
         lookups.get(0).complete(5L);
@@ -111,7 +114,8 @@ class TransactionNumbersTest {
     @Test
     void failedLookupIsRetriableAndIsNotCached() {
         var result = write(0, 0);
-        lookups.get(0).completeExceptionally(new ApiError.OutcomeUnknown("t", OptionalInt.empty(), "failover").asException());
+        lookups.get(0)
+                .completeExceptionally(new ApiError.OutcomeUnknown("t", OptionalInt.empty(), "failover").asException());
 
         assertThat(errorOf(result)).isInstanceOf(ApiError.CoordinatorUnavailable.class);
         assertThat(sent).isEmpty();

@@ -8,6 +8,7 @@ import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
@@ -17,6 +18,9 @@ import io.millrace.broker.routing.RequestListener;
 import io.millrace.broker.routing.RequestRouter;
 import io.millrace.partition.raft.model.Payload;
 import java.util.List;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.Test;
 
 /** Tests writes to a partition that never responds. */
@@ -37,6 +41,35 @@ class WriteContextTest {
                 new PartitionTarget("orders", 7, 0),
                 new PartitionRequest.Produce(Payload.wrap(new byte[bytes]), 1),
                 1_000);
+    }
+
+    private static CompletionStage<?> sendInTransaction(WriteContext writes, int bytes, CompletionStage<Long> number) {
+        return writes.sendInTransaction(
+                new PartitionTarget("orders", 7, 0),
+                new PartitionRequest.Produce(Payload.wrap(new byte[bytes]), 1),
+                1_000,
+                OptionalInt.empty(),
+                new TransactionalWrite("id", true),
+                new ProducerIdentity(1, (short) 0),
+                () -> number);
+    }
+
+    @Test
+    void writeThatWaitsForItsCoordinatorHoldsMemoryAndIsDroppedIfItsCallEnds() {
+        WriteContext writes = callOf("one");
+        CompletableFuture<Long> number = new CompletableFuture<>();
+        CompletionStage<?> waiting = sendInTransaction(writes, 60, number);
+
+        assertThatThrownBy(() -> sendInTransaction(writes, 41, number)).isInstanceOf(ApiException.class);
+        assertThat(gateway.pendingBytes()).isEqualTo(60);
+
+        writes.close();
+        number.complete(1L);
+
+        assertThat(waiting).isCompletedExceptionally();
+        assertThat(router.hasMessages()).isFalse();
+        assertThat(sendInTransaction(callOf("one"), 100, number)).isNotDone();
+        assertThat(gateway.pendingBytes()).isEqualTo(100);
     }
 
     @Test
