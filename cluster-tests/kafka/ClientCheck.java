@@ -3,6 +3,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.FileReader;
 import java.io.Reader;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -24,6 +25,7 @@ import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
@@ -34,8 +36,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.common.utils.AppInfoParser;
 
 /**
- * An application that administers, produces and consumes with only the API that all versions of kafka-clients since 2.8
- * share. Its argument is a file with the client properties. See .ci/kafka-clients.
+ * An application that administers, produces, consumes and runs transactions with only the API that all versions of
+ * kafka-clients since 2.8 share. Its argument is a file with the client properties. See .ci/kafka-clients.
  */
 public final class ClientCheck {
     private static final int PARTITIONS = 4;
@@ -75,6 +77,7 @@ public final class ClientCheck {
                             .partitionResult(first)
                             .get()
                             .offset());
+            abortAndCommit();
             admin.deleteConsumerGroups(List.of(name)).all().get();
             admin.deleteTopics(List.of(name)).all().get();
             await(
@@ -170,6 +173,39 @@ public final class ClientCheck {
         expect(record.key(), new String(record.headers().lastHeader("trace").value(), UTF_8));
         values.add(record.value());
         deliveries.incrementAndGet();
+    }
+
+    /** Only the record and the offset of the second transaction become visible. */
+    private void abortAndCommit() throws Exception {
+        TopicPartition last = new TopicPartition(name, PARTITIONS - 1);
+        long start = RECORDS / PARTITIONS;
+        Properties writing = with(Map.of("transactional.id", name));
+        Properties reading = with(Map.of("group.id", name, "isolation.level", "read_committed"));
+        reading.setProperty("enable.auto.commit", "false");
+        try (var producer = new KafkaProducer<>(writing, new StringSerializer(), new StringSerializer());
+                var consumer = new KafkaConsumer<>(reading, new StringDeserializer(), new StringDeserializer())) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>(name, last.partition(), null, "aborted")).get();
+            producer.sendOffsetsToTransaction(Map.of(last, new OffsetAndMetadata(1)), consumer.groupMetadata());
+            producer.abortTransaction();
+            expect(start, consumer.committed(Set.of(last)).get(last).offset());
+
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>(name, last.partition(), null, "committed"));
+            producer.sendOffsetsToTransaction(Map.of(last, new OffsetAndMetadata(start + 1)), consumer.groupMetadata());
+            producer.commitTransaction();
+            expect(start + 1, consumer.committed(Set.of(last)).get(last).offset());
+
+            List<String> read = new ArrayList<>();
+            consumer.assign(List.of(last));
+            consumer.seek(last, start);
+            await("the consumer has passed both records and both markers", () -> {
+                consumer.poll(Duration.ofMillis(100)).forEach(record -> read.add(record.value()));
+                return consumer.position(last) == start + 4;
+            });
+            expect(List.of("committed"), read);
+        }
     }
 
     private Properties with(Map<String, String> more) {

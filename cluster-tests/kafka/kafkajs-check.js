@@ -1,4 +1,4 @@
-// Administers, produces and consumes in a group with KafkaJS. Usage: node kafkajs-check.js HOST:PORT
+// Administers, produces, runs transactions and consumes with KafkaJS. Usage: node kafkajs-check.js HOST:PORT
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import kafkajs from "kafkajs";
@@ -21,8 +21,18 @@ assert.equal(resources[0].configEntries[0].configValue, "compact");
 const producer = kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });
 await producer.connect();
 const messages = values.map((value) => ({ key: value, value, headers: { trace: value } }));
-await producer.send({ topic, compression: CompressionTypes.GZIP, messages });
+await producer.send({ topic, compression: CompressionTypes.GZIP, messages: messages.slice(0, 50) });
 await producer.disconnect();
+
+const transactional = kafka.producer({ transactionalId: topic, createPartitioner: Partitioners.DefaultPartitioner });
+await transactional.connect();
+const aborted = await transactional.transaction();
+await aborted.send({ topic, messages });
+await aborted.abort();
+const committed = await transactional.transaction();
+await committed.send({ topic, messages: messages.slice(50) });
+await committed.commit();
+await transactional.disconnect();
 
 const consumer = kafka.consumer({ groupId: topic, maxWaitTimeInMs: 200 });
 await consumer.connect();
@@ -30,7 +40,7 @@ await consumer.subscribe({ topics: [topic], fromBeginning: true });
 const received = [];
 await new Promise((resolve, reject) => {
   consumer.on(consumer.events.END_BATCH_PROCESS, () => received.length >= values.length && resolve());
-  consumer.run({ eachMessage: async ({ message }) => received.push(message) }).catch(reject);
+  consumer.run({ eachMessage: async ({ partition, message }) => received.push({ partition, ...message }) }).catch(reject);
 });
 assert.deepEqual(received.map((message) => `${message.value}`).sort(), [...values].sort());
 assert.ok(received.every((message) => message.headers.trace.equals(message.key)));
@@ -39,7 +49,11 @@ assert.deepEqual([groups[0].state, groups[0].members.length], ["Stable", 1]);
 await consumer.disconnect();
 
 const [{ partitions }] = await admin.fetchOffsets({ groupId: topic, topics: [topic] });
-assert.equal(partitions.reduce((sum, partition) => sum + Number(partition.offset), 0), values.length);
+assert.equal(partitions.length, 3);
+for (const { partition, offset } of partitions) {
+  const last = received.findLast((message) => message.partition === partition);
+  assert.ok(Number(offset) > Number(last.offset));
+}
 await admin.deleteGroups([topic]);
 await admin.deleteTopics({ topics: [topic] });
 await admin.disconnect();

@@ -157,13 +157,8 @@ public final class ProduceApi {
      * </ul>
      *
      * @param batches the caller must not use these bytes afterwards
+     * @param transaction present exactly if the batch is transactional
      */
-    public CompletionStage<Written> produceAsLeader(
-            String topic, int partition, Bytes batches, RequestContext caller, WriteContext context) {
-        return produceAsLeader(topic, partition, batches, caller, context, Optional.empty());
-    }
-
-    /** Like the method without a transaction. The batch must be transactional exactly if there is one. */
     public CompletionStage<Written> produceAsLeader(
             String topic,
             int partition,

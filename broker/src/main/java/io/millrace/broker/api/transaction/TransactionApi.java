@@ -259,6 +259,14 @@ public final class TransactionApi {
                         .asException()));
     }
 
+    /** Lists the transactional ids that this broker coordinates and that the caller may describe. */
+    public CompletionStage<List<TransactionDescription>> listLocal(RequestContext context) {
+        return listTransactions(ListTransactionsRequest.getDefaultInstance(), context)
+                .thenApply(all -> all.getTransactionsList().stream()
+                        .filter(transaction -> transaction.getCoordinator() == leaders.broker())
+                        .toList());
+    }
+
     /** Returns the producers of a partition. Fails with NO_LEADER unless this broker leads the partition. */
     public CompletionStage<List<ActiveProducer>> describeProducers(
             String topic, int partition, RequestContext context) {

@@ -4,6 +4,8 @@ import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
 import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData;
 import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData.ApiVersion;
+import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData.FinalizedFeatureKey;
+import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData.SupportedFeatureKey;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.netty.buffer.ByteBuf;
@@ -17,17 +19,38 @@ import java.util.concurrent.CompletableFuture;
 final class VersionNegotiation {
     private static final short API_VERSIONS_MAX = 4;
 
+    /** Java clients use the transaction protocol of KIP-890 only if this feature is finalized at level 2. */
+    private static final String TRANSACTION_FEATURE = "transaction.version";
+
+    private static final short TRANSACTION_LEVEL = 2;
+
     private VersionNegotiation() {}
 
     /** Adds ApiVersions to the first table. It advertises the APIs of both tables. */
     static void register(KafkaHandlers ofConnection, KafkaHandlers shared) {
         ofConnection.add(ApiKeys.API_VERSIONS, 0, API_VERSIONS_MAX, ApiVersionsRequestData.class, (data, request) -> {
-            ApiVersionsResponseData response = new ApiVersionsResponseData();
+            ApiVersionsResponseData response = features();
             for (KafkaHandlers handlers : List.of(shared, ofConnection)) {
                 handlers.entries().forEach(entry -> response.apiKeys().add(advertised(entry)));
             }
             return CompletableFuture.completedFuture(response);
         });
+    }
+
+    /** Returns a response with the features (KIP-584), which never change. Versions 0 to 2 omit them. */
+    private static ApiVersionsResponseData features() {
+        ApiVersionsResponseData response = new ApiVersionsResponseData().setFinalizedFeaturesEpoch(0);
+        response.supportedFeatures()
+                .add(new SupportedFeatureKey()
+                        .setName(TRANSACTION_FEATURE)
+                        .setMinVersion(TRANSACTION_LEVEL)
+                        .setMaxVersion(TRANSACTION_LEVEL));
+        response.finalizedFeatures()
+                .add(new FinalizedFeatureKey()
+                        .setName(TRANSACTION_FEATURE)
+                        .setMinVersionLevel(TRANSACTION_LEVEL)
+                        .setMaxVersionLevel(TRANSACTION_LEVEL));
+        return response;
     }
 
     /** Older versions of librdkafka do not compress unless Produce is advertised from version 0 (KAFKA-18659). */

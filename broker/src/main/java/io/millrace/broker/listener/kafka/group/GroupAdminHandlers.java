@@ -40,6 +40,7 @@ import java.util.function.Predicate;
 /** The handlers of FindCoordinator, DescribeGroups, ListGroups and DeleteGroups. */
 final class GroupAdminHandlers {
     private static final byte GROUP_KEY_TYPE = 0;
+    private static final byte TRANSACTION_KEY_TYPE = 1;
     private static final int FIND_BATCH_VERSION = 4;
     private static final int DESCRIBE_NOT_FOUND_VERSION = 6;
 
@@ -70,14 +71,15 @@ final class GroupAdminHandlers {
     private CompletionStage<Coordinator> find(byte keyType, String key, RequestContext caller, KafkaRequest request) {
         Coordinator result =
                 new Coordinator().setKey(key).setNodeId(-1).setPort(-1).setErrorMessage(null);
-        if (keyType != GROUP_KEY_TYPE) {
+        if (keyType != GROUP_KEY_TYPE && keyType != TRANSACTION_KEY_TYPE) {
             return CompletableFuture.completedFuture(result.setErrorCode(Errors.INVALID_REQUEST.code())
-                    .setErrorMessage(request.entryMessage(
-                            () -> "Millrace does not support Kafka transactions or share groups.")));
+                    .setErrorMessage(request.entryMessage(() -> "Millrace does not support share groups.")));
         }
         return call(
                 request,
-                () -> apis.classicGroups().findCoordinator(key, caller),
+                () -> keyType == GROUP_KEY_TYPE
+                        ? apis.classicGroups().findCoordinator(key, caller)
+                        : apis.transactions().coordinatorOf(key, caller),
                 found -> result.setNodeId(found.broker()).setHost(found.host()).setPort(found.port()),
                 error -> result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)))
                         .setErrorCode(

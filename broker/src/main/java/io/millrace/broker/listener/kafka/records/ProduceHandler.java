@@ -3,17 +3,14 @@ package io.millrace.broker.listener.kafka.records;
 import io.millrace.broker.api.metadata.MetadataApi;
 import io.millrace.broker.api.produce.ProduceApi;
 import io.millrace.broker.api.produce.ProduceValidator;
+import io.millrace.broker.api.produce.TransactionalWrite;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.CorruptRecordBatchException;
-import io.millrace.protocol.record.RecordBatch;
-import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.protocol.v1.ProduceResponse;
-import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
-import io.millrace.shaded.kafka.common.message.InitProducerIdResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData.PartitionProduceData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData.TopicProduceData;
@@ -26,6 +23,7 @@ import io.millrace.shaded.kafka.common.record.MemoryRecords;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -35,13 +33,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The handler of Produce and InitProducerId. The partitions of a request are written in parallel. Every value of
+ * The handler of Produce. The partitions of a request are written in parallel. Every value of
  * {@code acks} waits for the commit on a quorum.
  */
 final class ProduceHandler {
     private static final int STORAGE_ERROR_VERSION = 4;
     private static final int CLIENT_PAUSES_VERSION = 6;
     private static final int LEADER_HINT_VERSION = 10;
+    private static final int ADDS_PARTITION_VERSION = 12;
     private static final int TOPIC_IDS_VERSION = 13;
     private static final long NO_OFFSET = -1;
 
@@ -55,6 +54,9 @@ final class ProduceHandler {
 
     CompletionStage<ProduceResponseData> produce(ProduceRequestData data, KafkaRequest request) {
         RequestContext caller = request.context(data.timeoutMs());
+        Optional<TransactionalWrite> transaction = Optional.ofNullable(data.transactionalId())
+                .filter(id -> !id.isEmpty())
+                .map(id -> new TransactionalWrite(id, request.version() >= ADDS_PARTITION_VERSION));
         ProduceResponseData response = new ProduceResponseData();
         AtomicInteger waitedMillis = new AtomicInteger();
         List<CompletableFuture<Void>> writes = new ArrayList<>();
@@ -75,7 +77,12 @@ final class ProduceHandler {
                     result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
                 } else {
                     writes.add(api.produceAsLeader(
-                                    name, partition.index(), batches(partition.records()), caller, request.writes())
+                                    name,
+                                    partition.index(),
+                                    batches(partition.records()),
+                                    caller,
+                                    request.writes(),
+                                    transaction)
                             .thenAccept(written -> {
                                 result.setBaseOffset(baseOffset(written.response()))
                                         .setLogAppendTimeMs(written.logAppendTimeMillis());
@@ -165,7 +172,13 @@ final class ProduceHandler {
         if (error instanceof ApiError.InvalidRecord invalid) {
             return errorCode(invalid.cause(), version);
         } else if (error instanceof ApiError.NotAuthorized) {
-            return Errors.TOPIC_AUTHORIZATION_FAILED;
+            Errors denied = KafkaErrors.of(error);
+            return denied == Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? denied : Errors.TOPIC_AUTHORIZATION_FAILED;
+        } else if (error instanceof ApiError.TransactionAborted) {
+            return Errors.INVALID_PRODUCER_EPOCH; // as in Kafka; clients abort, and Kafka Streams recovers
+        } else if (error instanceof ApiError.CoordinatorUnavailable
+                || error instanceof ApiError.ConcurrentTransactions) {
+            return Errors.NOT_ENOUGH_REPLICAS; // as in Kafka, because not all clients retry the coordinator's codes
         } else if (error instanceof ApiError.CorruptBatch corrupt) {
             // Clients retry CORRUPT_MESSAGE, which can only help if the bytes were damaged in transit.
             return corrupt.problem().startsWith(CorruptRecordBatchException.Reason.BAD_CRC.name())
@@ -209,26 +222,5 @@ final class ProduceHandler {
 
     private static Stream<PartitionProduceResponse> partitions(ProduceResponseData response) {
         return response.responses().stream().flatMap(topic -> topic.partitionResponses().stream());
-    }
-
-    /** As in Kafka, a producer without a transactional id gets a new id, also when it asks for an epoch bump. */
-    CompletionStage<InitProducerIdResponseData> initProducerId(InitProducerIdRequestData data, KafkaRequest request) {
-        if (data.transactionalId() != null) {
-            return CompletableFuture.completedFuture(noProducerId(Errors.UNSUPPORTED_VERSION));
-        }
-        return CompletableFuture.completedFuture(request.context())
-                .thenCompose(caller -> api.initProducer(InitProducerRequest.getDefaultInstance(), caller))
-                .thenApply(allocated -> new InitProducerIdResponseData().setProducerId(allocated.getProducerId()))
-                .exceptionally(thrown -> {
-                    // Old Java clients treat REQUEST_TIMED_OUT as fatal in this response.
-                    Errors code = KafkaErrors.of(request.error(thrown));
-                    return noProducerId(code == Errors.REQUEST_TIMED_OUT ? Errors.COORDINATOR_LOAD_IN_PROGRESS : code);
-                });
-    }
-
-    private static InitProducerIdResponseData noProducerId(Errors error) {
-        return new InitProducerIdResponseData()
-                .setErrorCode(error.code())
-                .setProducerEpoch(RecordBatch.NO_PRODUCER_EPOCH);
     }
 }

@@ -5,7 +5,6 @@ import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.shaded.kafka.common.message.DescribeClusterRequestData;
 import io.millrace.shaded.kafka.common.message.FetchRequestData;
-import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
 import io.millrace.shaded.kafka.common.message.ListOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.MetadataRequestData;
 import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochRequestData;
@@ -25,7 +24,6 @@ public final class RecordHandlers {
         handlers.add(ApiKeys.METADATA, 0, 13, MetadataRequestData.class, metadata::metadata);
         handlers.add(ApiKeys.DESCRIBE_CLUSTER, 0, 2, DescribeClusterRequestData.class, metadata::describeCluster);
         handlers.add(ApiKeys.PRODUCE, 3, 13, ProduceRequestData.class, produce::produce);
-        handlers.add(ApiKeys.INIT_PRODUCER_ID, 0, 5, InitProducerIdRequestData.class, produce::initProducerId);
         handlers.add(ApiKeys.FETCH, 4, 18, FetchRequestData.class, fetch::fetch);
         handlers.add(ApiKeys.LIST_OFFSETS, 1, 11, ListOffsetsRequestData.class, offsets::listOffsets);
         handlers.add(

@@ -182,9 +182,9 @@ class ClassicGroupProtocolTest {
         JoinGroupRequestData large = join("bad", "");
         large.protocols().find("p").setMetadata(new byte[1 << 20]);
         assertError(joinError(large), Errors.MESSAGE_TOO_LARGE);
-        var transaction = new FindCoordinatorRequestData().setKey("t").setKeyType((byte) 1);
+        var shareGroup = new FindCoordinatorRequestData().setKey("s").setKeyType((byte) 2);
         assertError(
-                client.call(transaction, 3, FindCoordinatorResponseData.class).errorCode(), Errors.INVALID_REQUEST);
+                client.call(shareGroup, 3, FindCoordinatorResponseData.class).errorCode(), Errors.INVALID_REQUEST);
     }
 
     @Test

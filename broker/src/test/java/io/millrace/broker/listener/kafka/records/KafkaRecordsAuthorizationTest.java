@@ -4,6 +4,7 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.at;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.batch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.createTopic;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.describe;
+import static io.millrace.broker.listener.kafka.records.RecordRequests.edited;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.endOfEpoch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.fetch;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.first;
@@ -11,6 +12,7 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.listOffse
 import static io.millrace.broker.listener.kafka.records.RecordRequests.metadata;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.partitions;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.produce;
+import static io.millrace.broker.listener.kafka.records.RecordRequests.sequenced;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.TestBroker;
@@ -24,6 +26,8 @@ import io.millrace.protocol.v1.CreateAclsRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.acl.AclOperation;
+import io.millrace.shaded.kafka.common.message.EndTxnRequestData;
+import io.millrace.shaded.kafka.common.message.EndTxnResponseData;
 import io.millrace.shaded.kafka.common.message.FetchResponseData;
 import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
 import io.millrace.shaded.kafka.common.message.InitProducerIdResponseData;
@@ -75,6 +79,16 @@ class KafkaRecordsAuthorizationTest {
             assertThat(first(alice.call(produce(granted, 0, batch("a")), 12, ProduceResponseData.class))
                             .errorCode())
                     .isZero();
+            ProduceRequestData transactional =
+                    produce(granted, 0, edited(sequenced(0, 0, "a"), bytes -> bytes.putShort(21, (short) 0x10)));
+            assertThat(List.of(
+                            alice.call(init.setTransactionalId("t"), 5, InitProducerIdResponseData.class)
+                                    .errorCode(),
+                            alice.call(new EndTxnRequestData().setTransactionalId("t"), 5, EndTxnResponseData.class)
+                                    .errorCode(),
+                            first(alice.call(transactional.setTransactionalId("t"), 12, ProduceResponseData.class))
+                                    .errorCode()))
+                    .containsOnly(Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code());
             assertThat(alice.call(
                                     new MetadataRequestData().setTopics(null).setIncludeTopicAuthorizedOperations(true),
                                     13,

@@ -555,7 +555,7 @@ class KafkaRecordsTest {
     }
 
     @Test
-    void producerIdsAreUniqueAndTransactionsAreRefused() throws IOException {
+    void producerIdsAreUnique() throws IOException {
         Set<Long> ids = new HashSet<>();
         for (int version = 0; version <= 5; version++) {
             InitProducerIdRequestData request = new InitProducerIdRequestData().setTransactionalId(null);
@@ -566,11 +566,5 @@ class KafkaRecordsTest {
             assertThat(response.errorCode()).isZero();
             assertThat(ids.add(response.producerId())).isTrue();
         }
-        assertThat(client.call(
-                                new InitProducerIdRequestData().setTransactionalId("t"),
-                                5,
-                                InitProducerIdResponseData.class)
-                        .errorCode())
-                .isEqualTo(Errors.UNSUPPORTED_VERSION.code());
     }
 }

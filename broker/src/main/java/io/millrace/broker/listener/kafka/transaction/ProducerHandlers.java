@@ -1,0 +1,192 @@
+package io.millrace.broker.listener.kafka.transaction;
+
+import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
+
+import io.millrace.broker.api.produce.ProduceApi;
+import io.millrace.broker.api.transaction.TransactionApi;
+import io.millrace.broker.api.transaction.TransactionalProducer;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.v1.InitProducerRequest;
+import io.millrace.protocol.v1.TransactionPartition;
+import io.millrace.shaded.kafka.common.errors.RetriableException;
+import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnRequestData;
+import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnResponseData;
+import io.millrace.shaded.kafka.common.message.AddPartitionsToTxnRequestData;
+import io.millrace.shaded.kafka.common.message.AddPartitionsToTxnResponseData;
+import io.millrace.shaded.kafka.common.message.AddPartitionsToTxnResponseData.AddPartitionsToTxnPartitionResult;
+import io.millrace.shaded.kafka.common.message.AddPartitionsToTxnResponseData.AddPartitionsToTxnTopicResult;
+import io.millrace.shaded.kafka.common.message.EndTxnRequestData;
+import io.millrace.shaded.kafka.common.message.EndTxnResponseData;
+import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
+import io.millrace.shaded.kafka.common.message.InitProducerIdResponseData;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/** The handlers of InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn. */
+final class ProducerHandlers {
+    /** The first version of InitProducerId that has PRODUCER_FENCED (KIP-588). */
+    private static final int INIT_FENCED_VERSION = 4;
+    /** The same for the other three requests. */
+    private static final int FENCED_VERSION = 2;
+
+    private static final int END_BUMPS_EPOCH_VERSION = 5;
+
+    private final ProduceApi produce;
+    private final TransactionApi transactions;
+
+    ProducerHandlers(ProduceApi produce, TransactionApi transactions) {
+        this.produce = produce;
+        this.transactions = transactions;
+    }
+
+    CompletionStage<InitProducerIdResponseData> init(InitProducerIdRequestData data, KafkaRequest request) {
+        String id = data.transactionalId();
+        if (id == null) {
+            return initIdempotent(request);
+        }
+        boolean hasPrevious = data.producerId() != RecordBatch.NO_PRODUCER_ID;
+        if (hasPrevious != (data.producerEpoch() != RecordBatch.NO_PRODUCER_EPOCH)) {
+            return CompletableFuture.completedFuture(noProducerId(Errors.INVALID_REQUEST));
+        }
+        Optional<TransactionalProducer> previous = hasPrevious
+                ? Optional.of(new TransactionalProducer(id, data.producerId(), data.producerEpoch()))
+                : Optional.empty();
+        return call(
+                request,
+                () -> transactions.init(id, data.transactionTimeoutMs(), previous, request.context()),
+                producer -> new InitProducerIdResponseData()
+                        .setProducerId(producer.producerId())
+                        .setProducerEpoch(producer.epoch()),
+                error -> noProducerId(code(error, request.version() >= INIT_FENCED_VERSION)));
+    }
+
+    /** As in Kafka, a producer without a transactional id gets a new id, also when it asks for an epoch bump. */
+    private CompletionStage<InitProducerIdResponseData> initIdempotent(KafkaRequest request) {
+        return call(
+                request,
+                () -> produce.initProducer(InitProducerRequest.getDefaultInstance(), request.context()),
+                allocated -> new InitProducerIdResponseData().setProducerId(allocated.getProducerId()),
+                error -> {
+                    // Old Java clients treat REQUEST_TIMED_OUT as fatal in this response.
+                    Errors code = KafkaErrors.of(error);
+                    return noProducerId(code == Errors.REQUEST_TIMED_OUT ? Errors.COORDINATOR_LOAD_IN_PROGRESS : code);
+                });
+    }
+
+    private static InitProducerIdResponseData noProducerId(Errors error) {
+        return new InitProducerIdResponseData()
+                .setErrorCode(error.code())
+                .setProducerEpoch(RecordBatch.NO_PRODUCER_EPOCH);
+    }
+
+    CompletionStage<AddPartitionsToTxnResponseData> addPartitions(
+            AddPartitionsToTxnRequestData data, KafkaRequest request) {
+        TransactionalProducer producer = new TransactionalProducer(
+                data.v3AndBelowTransactionalId(), data.v3AndBelowProducerId(), data.v3AndBelowProducerEpoch());
+        List<TransactionPartition> partitions = data.v3AndBelowTopics().stream()
+                .flatMap(topic -> topic.partitions().stream().map(index -> partition(topic.name(), index)))
+                .distinct()
+                .toList();
+        return call(
+                request,
+                () -> transactions.addPartitions(producer, partitions, request.context()),
+                refused -> added(partitions, partition -> partitionCode(partition, refused)),
+                error -> {
+                    Errors code = code(error, request.version() >= FENCED_VERSION);
+                    return added(partitions, partition -> code);
+                });
+    }
+
+    static TransactionPartition partition(String topic, int index) {
+        return TransactionPartition.newBuilder()
+                .setTopic(topic)
+                .setPartition(index)
+                .build();
+    }
+
+    private static Errors partitionCode(TransactionPartition partition, Map<TransactionPartition, ApiError> refused) {
+        ApiError error = refused.get(partition);
+        if (error != null) {
+            return KafkaErrors.of(error);
+        }
+        return refused.isEmpty() ? Errors.NONE : Errors.OPERATION_NOT_ATTEMPTED;
+    }
+
+    private static AddPartitionsToTxnResponseData added(
+            List<TransactionPartition> partitions, Function<TransactionPartition, Errors> codes) {
+        AddPartitionsToTxnResponseData response = new AddPartitionsToTxnResponseData();
+        for (TransactionPartition partition : partitions) {
+            AddPartitionsToTxnTopicResult topic =
+                    response.resultsByTopicV3AndBelow().find(partition.getTopic());
+            if (topic == null) {
+                topic = new AddPartitionsToTxnTopicResult().setName(partition.getTopic());
+                response.resultsByTopicV3AndBelow().add(topic);
+            }
+            topic.resultsByPartition()
+                    .add(new AddPartitionsToTxnPartitionResult()
+                            .setPartitionIndex(partition.getPartition())
+                            .setPartitionErrorCode(codes.apply(partition).code()));
+        }
+        return response;
+    }
+
+    CompletionStage<AddOffsetsToTxnResponseData> addOffsets(AddOffsetsToTxnRequestData data, KafkaRequest request) {
+        var producer = new TransactionalProducer(data.transactionalId(), data.producerId(), data.producerEpoch());
+        AddOffsetsToTxnResponseData response = new AddOffsetsToTxnResponseData();
+        return call(
+                request,
+                () -> transactions.addGroup(producer, data.groupId(), request.context()),
+                done -> response,
+                error -> response.setErrorCode(
+                        code(error, request.version() >= FENCED_VERSION).code()));
+    }
+
+    /** A producer that was fenced after the end gets no next epoch. It learns of the fencing with its next request. */
+    CompletionStage<EndTxnResponseData> end(EndTxnRequestData data, KafkaRequest request) {
+        var producer = new TransactionalProducer(data.transactionalId(), data.producerId(), data.producerEpoch());
+        boolean bumpEpoch = request.version() >= END_BUMPS_EPOCH_VERSION;
+        EndTxnResponseData response = new EndTxnResponseData();
+        return call(
+                request,
+                () -> transactions.end(producer, data.committed(), bumpEpoch, request.context()),
+                next -> next.filter(present -> bumpEpoch)
+                        .map(bumped ->
+                                response.setProducerId(bumped.producerId()).setProducerEpoch(bumped.epoch()))
+                        .orElse(response),
+                error -> response.setErrorCode(
+                        code(error, request.version() >= FENCED_VERSION).code()));
+    }
+
+    /**
+     * Returns the code for a failed request to the coordinator.
+     *
+     * <p>A transaction that the broker has aborted is reported as fencing, as in Kafka. Kafka Streams recovers from
+     * that, but stops after INVALID_TXN_STATE or TRANSACTION_ABORTABLE. Temporary failures and unknown outcomes get a
+     * code that all clients retry. This includes internal errors, because librdkafka reports an unexpected code in
+     * EndTxn as a failed commit.
+     *
+     * @param hasFencedCode whether the request's version has PRODUCER_FENCED
+     */
+    static Errors code(ApiError error, boolean hasFencedCode) {
+        if (error instanceof ApiError.TransactionFenced || error instanceof ApiError.TransactionAborted) {
+            return hasFencedCode ? Errors.PRODUCER_FENCED : Errors.INVALID_PRODUCER_EPOCH;
+        } else if (error instanceof ApiError.InvalidRequest invalid
+                && invalid.field().equals(TransactionApi.TIMEOUT_FIELD)) {
+            return Errors.INVALID_TRANSACTION_TIMEOUT;
+        } else if (error instanceof ApiError.ConcurrentTransactions) {
+            return Errors.CONCURRENT_TRANSACTIONS;
+        }
+        Errors code = KafkaErrors.of(error);
+        return code == Errors.UNKNOWN_SERVER_ERROR || code.exception() instanceof RetriableException
+                ? Errors.COORDINATOR_NOT_AVAILABLE
+                : code;
+    }
+}

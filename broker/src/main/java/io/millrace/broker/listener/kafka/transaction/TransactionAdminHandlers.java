@@ -1,0 +1,168 @@
+package io.millrace.broker.listener.kafka.transaction;
+
+import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
+import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
+
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.transaction.TransactionApi;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.v1.DescribeTransactionRequest;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionPartition;
+import io.millrace.protocol.v1.TransactionState;
+import io.millrace.shaded.kafka.common.message.DescribeProducersRequestData;
+import io.millrace.shaded.kafka.common.message.DescribeProducersResponseData;
+import io.millrace.shaded.kafka.common.message.DescribeProducersResponseData.PartitionResponse;
+import io.millrace.shaded.kafka.common.message.DescribeProducersResponseData.ProducerState;
+import io.millrace.shaded.kafka.common.message.DescribeProducersResponseData.TopicResponse;
+import io.millrace.shaded.kafka.common.message.DescribeTransactionsRequestData;
+import io.millrace.shaded.kafka.common.message.DescribeTransactionsResponseData;
+import io.millrace.shaded.kafka.common.message.DescribeTransactionsResponseData.TopicData;
+import io.millrace.shaded.kafka.common.message.ListTransactionsRequestData;
+import io.millrace.shaded.kafka.common.message.ListTransactionsResponseData;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+
+/** The handlers of DescribeProducers, DescribeTransactions and ListTransactions (KIP-664). */
+final class TransactionAdminHandlers {
+    private static final int ABSENT = -1;
+    private static final Map<TransactionState, String> STATE_NAMES = Map.of(
+            TransactionState.TRANSACTION_STATE_EMPTY, "Empty",
+            TransactionState.TRANSACTION_STATE_ONGOING, "Ongoing",
+            TransactionState.TRANSACTION_STATE_PREPARE_COMMIT, "PrepareCommit",
+            TransactionState.TRANSACTION_STATE_PREPARE_ABORT, "PrepareAbort",
+            TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT, "CompleteCommit",
+            TransactionState.TRANSACTION_STATE_COMPLETE_ABORT, "CompleteAbort");
+    private static final Set<TransactionState> UNFINISHED = Set.of(
+            TransactionState.TRANSACTION_STATE_ONGOING,
+            TransactionState.TRANSACTION_STATE_PREPARE_COMMIT,
+            TransactionState.TRANSACTION_STATE_PREPARE_ABORT);
+
+    private final TransactionApi api;
+
+    TransactionAdminHandlers(TransactionApi api) {
+        this.api = api;
+    }
+
+    CompletionStage<DescribeProducersResponseData> describeProducers(
+            DescribeProducersRequestData data, KafkaRequest request) {
+        List<TransactionPartition> partitions = data.topics().stream()
+                .flatMap(topic ->
+                        topic.partitionIndexes().stream().map(index -> ProducerHandlers.partition(topic.name(), index)))
+                .distinct()
+                .toList();
+        return each(request.context(), partitions.stream(), (key, caller) -> producers(key, caller, request))
+                .thenApply(results -> {
+                    Map<String, TopicResponse> topics = new LinkedHashMap<>();
+                    for (int i = 0; i < results.size(); i++) {
+                        topics.computeIfAbsent(partitions.get(i).getTopic(), name -> new TopicResponse().setName(name))
+                                .partitions()
+                                .add(results.get(i));
+                    }
+                    return new DescribeProducersResponseData().setTopics(List.copyOf(topics.values()));
+                });
+    }
+
+    private CompletionStage<PartitionResponse> producers(
+            TransactionPartition partition, RequestContext caller, KafkaRequest request) {
+        PartitionResponse result = new PartitionResponse().setPartitionIndex(partition.getPartition());
+        return call(
+                request,
+                () -> api.describeProducers(partition.getTopic(), partition.getPartition(), caller),
+                producers -> result.setActiveProducers(producers.stream()
+                        .map(producer -> new ProducerState()
+                                .setProducerId(producer.producerId())
+                                .setProducerEpoch(producer.epoch())
+                                .setLastSequence(producer.lastSequence())
+                                .setLastTimestamp(ABSENT)
+                                .setCoordinatorEpoch(ABSENT)
+                                .setCurrentTxnStartOffset(producer.openFirstOffset()))
+                        .toList()),
+                error -> {
+                    // The admin client retries only NOT_LEADER_OR_FOLLOWER.
+                    Errors code = KafkaErrors.of(error);
+                    return result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)))
+                            .setErrorCode(
+                                    (code == Errors.REQUEST_TIMED_OUT ? Errors.NOT_LEADER_OR_FOLLOWER : code).code());
+                });
+    }
+
+    CompletionStage<DescribeTransactionsResponseData> describe(
+            DescribeTransactionsRequestData data, KafkaRequest request) {
+        return each(request.context(), data.transactionalIds().stream().distinct(), (id, caller) -> {
+                    var describe = DescribeTransactionRequest.newBuilder()
+                            .setTransactionalId(id)
+                            .build();
+                    return call(
+                            request,
+                            () -> api.describeTransaction(describe, caller),
+                            TransactionAdminHandlers::described,
+                            error -> notDescribed(id, error));
+                })
+                .thenApply(new DescribeTransactionsResponseData()::setTransactionStates);
+    }
+
+    private static DescribeTransactionsResponseData.TransactionState described(TransactionDescription transaction) {
+        var result = new DescribeTransactionsResponseData.TransactionState()
+                .setTransactionalId(transaction.getTransactionalId())
+                .setTransactionState(STATE_NAMES.get(transaction.getState()))
+                .setProducerId(transaction.getProducerId())
+                .setProducerEpoch((short) transaction.getProducerEpoch())
+                .setTransactionTimeoutMs(transaction.getTimeoutMillis())
+                .setTransactionStartTimeMs(
+                        UNFINISHED.contains(transaction.getState())
+                                ? System.currentTimeMillis() - transaction.getOpenMillis()
+                                : ABSENT);
+        for (TransactionPartition partition : transaction.getPartitionsList()) {
+            if (result.topics().find(partition.getTopic()) == null) {
+                result.topics().add(new TopicData().setTopic(partition.getTopic()));
+            }
+            result.topics().find(partition.getTopic()).partitions().add(partition.getPartition());
+        }
+        return result;
+    }
+
+    private static DescribeTransactionsResponseData.TransactionState notDescribed(String id, ApiError error) {
+        Errors code = error instanceof ApiError.UnknownTransactionalId
+                ? Errors.TRANSACTIONAL_ID_NOT_FOUND
+                : ProducerHandlers.code(error, true);
+        return new DescribeTransactionsResponseData.TransactionState()
+                .setTransactionalId(id)
+                .setErrorCode(code.code());
+    }
+
+    /** Clients send this request to each broker, and retry it only after COORDINATOR_LOAD_IN_PROGRESS. */
+    CompletionStage<ListTransactionsResponseData> list(ListTransactionsRequestData data, KafkaRequest request) {
+        Set<String> states = new HashSet<>(data.stateFilters());
+        Set<Long> producers = new HashSet<>(data.producerIdFilters());
+        ListTransactionsResponseData response = new ListTransactionsResponseData()
+                .setUnknownStateFilters(data.stateFilters().stream()
+                        .filter(name -> !STATE_NAMES.containsValue(name))
+                        .toList());
+        return call(
+                request,
+                () -> api.listLocal(request.context()),
+                all -> response.setTransactionStates(all.stream()
+                        .filter(one -> states.isEmpty() || states.contains(STATE_NAMES.get(one.getState())))
+                        .filter(one -> producers.isEmpty() || producers.contains(one.getProducerId()))
+                        .filter(one -> one.getOpenMillis() > data.durationFilter())
+                        .map(one -> new ListTransactionsResponseData.TransactionState()
+                                .setTransactionalId(one.getTransactionalId())
+                                .setProducerId(one.getProducerId())
+                                .setTransactionState(STATE_NAMES.get(one.getState())))
+                        .toList()),
+                error -> {
+                    Errors code = ProducerHandlers.code(error, true);
+                    return response.setErrorCode(
+                            (code == Errors.COORDINATOR_NOT_AVAILABLE ? Errors.COORDINATOR_LOAD_IN_PROGRESS : code)
+                                    .code());
+                });
+    }
+}
