@@ -128,6 +128,7 @@ public final class FakeBroker {
                     .addService(new FakeMessageService())
                     .addService(new FakeClusterService())
                     .addService(new FakeGroupService())
+                    .addService(cluster.transactions)
                     .addService(new FakeAdminService())
                     .maxInboundMessageSize(64 * 1024 * 1024)
                     .build()
@@ -137,7 +138,7 @@ public final class FakeBroker {
         }
     }
 
-    private static <T> void respond(StreamObserver<T> observer, Callable<T> work) {
+    static <T> void respond(StreamObserver<T> observer, Callable<T> work) {
         try {
             T value = work.call();
             observer.onNext(value);
@@ -176,7 +177,7 @@ public final class FakeBroker {
                     ListOffsetsResponse.Builder response = ListOffsetsResponse.newBuilder()
                             .setEarliest(partition.startOffset)
                             .setLatest(partition.records.size())
-                            .setLastStableOffset(partition.records.size());
+                            .setLastStableOffset(partition.lastStableOffset());
                     if (request.hasTimestampMillis()) {
                         partition.records.stream()
                                 .filter(record -> record.timestampMillis() >= request.getTimestampMillis())

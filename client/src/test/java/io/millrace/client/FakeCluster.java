@@ -15,6 +15,7 @@ import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.Affected;
 import io.millrace.protocol.v1.Broker;
 import io.millrace.protocol.v1.CreateTopicRequest;
@@ -87,6 +88,11 @@ public final class FakeCluster implements AutoCloseable {
 
         long term = 1;
         long startOffset;
+        long firstOpenOffset = Long.MAX_VALUE;
+
+        long lastStableOffset() {
+            return Math.min(firstOpenOffset, records.size());
+        }
     }
 
     record FakeTopic(long id, int replicationFactor, Map<String, String> settings, List<FakePartition> partitions) {}
@@ -95,6 +101,8 @@ public final class FakeCluster implements AutoCloseable {
     public final List<CreateTopicRequest> created = new CopyOnWriteArrayList<>();
 
     final Set<Integer> drained = ConcurrentHashMap.newKeySet();
+
+    final FakeTransactionCoordinator transactions = new FakeTransactionCoordinator();
 
     private final Map<Integer, FakeBroker> brokers = new TreeMap<>();
     private final Map<String, FakeTopic> topics = new TreeMap<>();
@@ -203,6 +211,30 @@ public final class FakeCluster implements AutoCloseable {
         }
         cut.records.subList((int) offset, cut.records.size()).clear();
         notifyAll();
+    }
+
+    /** Appends a commit marker. */
+    synchronized void appendMarker(String topic, int partition) {
+        FakePartition target = topic(topic).partitions().get(partition);
+        byte[] bytes = new TransactionMarker(1, (short) 0, 1, true).toBatch(0).toByteArray();
+        RecordBatches.assignOffsets(bytes, 0, bytes.length, target.records.size(), 1);
+        RecordBatch.at(io.millrace.protocol.Bytes.wrap(bytes), 0).records().forEach(target.records::add);
+        target.log.writeBytes(bytes);
+        notifyAll();
+    }
+
+    /** Reports a last stable offset below the end. Reads do not stop at it. */
+    synchronized void setLastStableOffset(String topic, int partition, long offset) {
+        topic(topic).partitions().get(partition).firstOpenOffset = offset;
+    }
+
+    /** Returns the epoch and base sequence of each batch, in order and formatted as {@code 1/0}. */
+    synchronized List<String> sequences(String topic, int partition) {
+        byte[] log = topic(topic).partitions().get(partition).log.toByteArray();
+        List<String> found = new ArrayList<>();
+        RecordBatches.iterate(io.millrace.protocol.Bytes.wrap(log))
+                .forEach(batch -> found.add(batch.producerEpoch() + "/" + batch.baseSequence()));
+        return found;
     }
 
     /** Advances the log start offset. */
@@ -318,6 +350,11 @@ public final class FakeCluster implements AutoCloseable {
                     Map.of("size_bytes", "" + bytes.length, "limit_bytes", "" + requestBytesMax));
         }
         RecordBatch first = RecordBatch.at(io.millrace.protocol.Bytes.wrap(bytes), 0);
+        if (first.isTransactional() != request.hasTransaction()
+                || (request.hasTransaction()
+                        && first.producerEpoch() != request.getTransaction().getProducerEpoch())) {
+            throw rejected(ErrorReason.INVALID_REQUEST);
+        }
         String types = topic(request.getTopic()).settings().get(CompressionTypes.SETTING);
         if (types != null && !CompressionTypes.of(types).allows(first.compression())) {
             throw error(Status.Code.INVALID_ARGUMENT, ErrorReason.COMPRESSION_NOT_ALLOWED, null, Map.of());
@@ -427,7 +464,7 @@ public final class FakeCluster implements AutoCloseable {
                 .setRecordBatches(out.toByteString())
                 .setLogStartOffset(partition.startOffset)
                 .setHighWatermark(end)
-                .setLastStableOffset(end);
+                .setLastStableOffset(partition.lastStableOffset());
     }
 
     /** Fails all further requests for a producer id. */

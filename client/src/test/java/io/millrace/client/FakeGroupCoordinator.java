@@ -70,6 +70,7 @@ final class FakeGroupCoordinator {
     private boolean dropsNextHeartbeat;
     private int droppedIndex = Integer.MAX_VALUE;
     private int commitsToFail;
+    private int unstableFetches;
     private String leaderless = "";
     private boolean instanceInUse;
     private long lastEpoch;
@@ -235,6 +236,15 @@ final class FakeGroupCoordinator {
         commitsToFail = commits;
     }
 
+    /** Fails the given number of fetches that require stable offsets. */
+    synchronized void failNextStableFetches(int fetches) {
+        unstableFetches = fetches;
+    }
+
+    synchronized int unstableFetchesLeft() {
+        return unstableFetches;
+    }
+
     /** Fails all further commits of this partition with NO_LEADER. */
     synchronized void failCommitsOf(String topic, int partition) {
         leaderless = topic + "-" + partition;
@@ -264,7 +274,7 @@ final class FakeGroupCoordinator {
         }
         CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
         for (PartitionCommit each : request.getOffsetsList()) {
-            PartitionKey key = new PartitionKey(each.getTopicId(), each.getTopic(), each.getPartition());
+            PartitionKey key = new PartitionKey(topicIdOf(each), each.getTopic(), each.getPartition());
             CommitResult.Builder result =
                     CommitResult.newBuilder().setTopic(each.getTopic()).setPartition(each.getPartition());
             if (commitsToFail > 0 || leaderless.equals(each.getTopic() + "-" + each.getPartition())) {
@@ -284,6 +294,14 @@ final class FakeGroupCoordinator {
             response.addResults(result);
         }
         return response.build();
+    }
+
+    private long topicIdOf(PartitionCommit commit) {
+        return topics.get().stream()
+                .filter(topic -> commit.getTopicId() == 0 && topic.getName().equals(commit.getTopic()))
+                .map(Topic::getId)
+                .findFirst()
+                .orElse(commit.getTopicId());
     }
 
     FetchOffsetsResponse fetchOffsets(FetchOffsetsRequest request) {
@@ -319,6 +337,10 @@ final class FakeGroupCoordinator {
     private synchronized FetchOffsetsResponse offsets(FetchOffsetsRequest request) {
         if (!request.getMemberId().isEmpty() && !members.containsKey(request.getMemberId())) {
             throw unknownMember();
+        }
+        if (request.getRequireStable() && unstableFetches > 0) {
+            unstableFetches--;
+            throw FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.UNSTABLE_OFFSETS, null, Map.of());
         }
         FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
         committed.forEach((key, offset) -> {

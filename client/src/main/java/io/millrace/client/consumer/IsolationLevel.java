@@ -1,6 +1,6 @@
 package io.millrace.client.consumer;
 
-/** Which records of transactions a read returns. Records that were written outside a transaction are always returned. */
+/** Which records of transactions a read returns. Records written outside a transaction are always returned. */
 public enum IsolationLevel {
     /**
      * Only records of committed transactions. A partition ends at its last stable offset, which is the first offset of

@@ -36,8 +36,8 @@ public interface TransactionalProducer extends Producer {
      * Takes over the transactional id, unless this producer already has. This fences earlier producers and aborts a
      * transaction that one of them left open. Optional, because the first {@link #beginTransaction} does the same.
      *
-     * @throws MillraceException PRODUCER_FENCED, NOT_AUTHORIZED, INVALID_REQUEST, CLOSED, or a retriable error after the
-     *     client's timeout
+     * @throws MillraceException PRODUCER_FENCED, NOT_AUTHORIZED, INVALID_REQUEST, CLOSED, or a retriable error after
+     *     the client's timeout
      */
     void initTransactions();
 
