@@ -197,9 +197,10 @@ class KafkaTransactionsTest {
         assertThat(producer.end(3, false)).isEqualTo(Errors.NONE);
 
         assertThat(producer.add(3, 0)).containsExactly(Errors.NONE);
-        assertThat(producer.write(1, "b"))
+        assertThat(producer.write(1, "reused"))
                 .as("a sequence reused after an abort (13)")
-                .isEqualTo(Errors.NONE);
+                .isEqualTo(Errors.OUT_OF_ORDER_SEQUENCE_NUMBER);
+        assertThat(producer.write(2, "b")).isEqualTo(Errors.NONE);
         assertThat(producer.end(3, true)).isEqualTo(Errors.NONE);
         assertThat(committed(0)).containsExactly("a", "b");
     }
