@@ -1,5 +1,6 @@
 package io.millrace.cli;
 
+import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.BrokerCommands;
 import io.millrace.cli.admin.ClusterCommand;
 import io.millrace.cli.admin.ContextCommands;
@@ -98,6 +99,7 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(new LauncherCommands.Simulate())
                 .addSubcommand(TopicCommands.commandLine(console))
                 .addSubcommand(GroupCommands.commandLine(console))
+                .addSubcommand(TransactionCommands.commandLine(console))
                 .addSubcommand(new ProduceCommand(console))
                 .addSubcommand(new ConsumeCommand(console))
                 .addSubcommand(ClusterCommand.commandLine(console))

@@ -1,5 +1,6 @@
 package io.millrace.cli.security;
 
+import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;

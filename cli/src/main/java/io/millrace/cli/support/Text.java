@@ -12,6 +12,11 @@ public final class Text {
         return count(number, "record", "records");
     }
 
+    /** Replaces the control characters in a name that a client has chosen, because a terminal would interpret them. */
+    public static String printable(String name) {
+        return name.replaceAll("\\p{Cc}", "?");
+    }
+
     /** Formats a ratio as a percentage, where 1 is 100 %. */
     public static String percent(double ratio) {
         return Math.round(100 * ratio) + " %";

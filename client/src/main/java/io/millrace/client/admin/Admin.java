@@ -423,4 +423,31 @@ public interface Admin {
      */
     List<OffsetReset> resetPartitionOffsets(
             String group, Collection<TopicPartition> partitions, OffsetReset.Target target, boolean dryRun);
+
+    /**
+     * Lists the transactional ids that the caller may describe, without their partitions and groups.
+     *
+     * @return the current or latest transaction of each id, sorted by id
+     * @throws MillraceException COORDINATOR_UNAVAILABLE, or a common error
+     */
+    List<TransactionDescription> listTransactions();
+
+    /**
+     * Describes the current or latest transaction of a transactional id.
+     *
+     * @param transactionalId the transactional id
+     * @return the transaction with its partitions and groups
+     * @throws MillraceException UNKNOWN_TRANSACTIONAL_ID, COORDINATOR_UNAVAILABLE, or a common error
+     */
+    TransactionDescription describeTransaction(String transactionalId);
+
+    /**
+     * Aborts the ongoing transaction of a transactional id without waiting for its timeout. Its producer gets
+     * TRANSACTION_ABORTED, and can continue with its next transaction.
+     *
+     * @param transactionalId the transactional id
+     * @throws MillraceException INVALID_TRANSACTION_STATE if no transaction is ongoing, UNKNOWN_TRANSACTIONAL_ID,
+     *     COORDINATOR_UNAVAILABLE, or a common error
+     */
+    void abortTransaction(String transactionalId);
 }

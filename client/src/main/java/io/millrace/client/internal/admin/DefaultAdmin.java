@@ -1,5 +1,10 @@
 package io.millrace.client.internal.admin;
 
+import io.millrace.client.admin.TransactionDescription;
+import io.millrace.protocol.v1.ListTransactionsRequest;
+import io.millrace.protocol.v1.DescribeTransactionRequest;
+import io.millrace.protocol.v1.ForceAbortTransactionRequest;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;
@@ -369,6 +374,25 @@ public final class DefaultAdmin implements Admin {
         DeleteGroupRequest request =
                 DeleteGroupRequest.newBuilder().setGroup(group).build();
         Futures.await(sendChange(GroupServiceGrpc.getDeleteGroupMethod(), request));
+    }
+
+    @Override
+    public List<TransactionDescription> listTransactions() {
+        ListTransactionsRequest request = ListTransactionsRequest.getDefaultInstance();
+        return Futures.await(caller.read(TransactionServiceGrpc.getListTransactionsMethod(), request))
+                .getTransactionsList().stream().map(TransactionResponses::description).toList();
+    }
+
+    @Override
+    public TransactionDescription describeTransaction(String transactionalId) {
+        DescribeTransactionRequest request = DescribeTransactionRequest.newBuilder().setTransactionalId(transactionalId).build();
+        return TransactionResponses.description(Futures.await(caller.read(TransactionServiceGrpc.getDescribeTransactionMethod(), request)));
+    }
+
+    @Override
+    public void abortTransaction(String transactionalId) {
+        ForceAbortTransactionRequest request = ForceAbortTransactionRequest.newBuilder().setTransactionalId(transactionalId).build();
+        Futures.await(sendChange(TransactionServiceGrpc.getForceAbortTransactionMethod(), request));
     }
 
     @Override
