@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import io.millrace.protocol.Bytes;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicDescription;
@@ -198,6 +201,36 @@ class CliWithBrokersTest {
     }
 
     @Test
+    void operatorFindsAndAbortsTheTransactionThatHoldsConsumersBack() throws Exception {
+        cli("topic create held --partitions 1");
+        try (TransactionalProducer producer = client.transactionalProducer("holder")) {
+            producer.inTransaction(transaction -> send(transaction, "held", "committed"));
+            producer.beginTransaction();
+            send(producer, "held", "open");
+            produce("held", "later\n");
+
+            assertThat(cli("consume held --until-end").out()).isEqualTo("committed\n");
+            assertThat(cli("consume held --until-end --offset 3").out()).isEmpty();
+            assertThat(cli("consume held --until-end --isolation read_uncommitted").out())
+                    .isEqualTo("committed\nopen\nlater\n");
+            assertThat(cli("transaction list --open").out()).containsPattern("holder +ONGOING");
+            assertThat(cli("transaction describe holder").out()).contains("Partitions: held-0");
+
+            cli("transaction abort holder");
+
+            assertThat(cli("consume held --from-beginning -n 2").out()).isEqualTo("committed\nlater\n");
+            assertThat(cli("consume held --group held --until-end").out()).isEqualTo("committed\nlater\n");
+            assertThat(cliJson("group describe held --json").at("/partitions/0/committedOffset").asLong())
+                    .as("the offset after the abort marker")
+                    .isEqualTo(5);
+        }
+    }
+
+    private static void send(TransactionalProducer producer, String topic, String value) {
+        producer.send(ProducerRecord.of(topic, Bytes.wrap(value.getBytes(UTF_8)))).join();
+    }
+
+    @Test
     void allJsonFollowsOneConvention() throws Exception {
         JsonConvention convention = new JsonConvention();
         JsonNode created = post("create-topic", "{\"name\": \"json\", \"partitions\": 1}");
@@ -213,6 +246,8 @@ class CliWithBrokersTest {
                 "topic describe json",
                 "group list",
                 "group describe json",
+                "transaction list",
+                "transaction describe json",
                 "cluster",
                 "cluster status",
                 "cluster voters list",
@@ -232,7 +267,10 @@ class CliWithBrokersTest {
         JsonNode paths =
                 new YAMLMapper().readTree(get(1, "/api/v1/openapi.yaml")).path("paths");
 
-        try (Consumer member = memberThatNeverCommits("json", "json")) {
+        try (Consumer member = memberThatNeverCommits("json", "json");
+                TransactionalProducer producer = client.transactionalProducer("json")) {
+            producer.beginTransaction();
+            send(producer, "json", "open");
             assertThat(cliJson("group describe json --json")
                             .at("/members/0/memberId")
                             .asText())

@@ -1,5 +1,6 @@
 package io.millrace.cli.records;
 
+import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
@@ -132,6 +133,13 @@ public final class ConsumeCommand implements Runnable {
             description = "Output format: value, key-value, json, or a template (see below). Default: value.")
     private String format;
 
+    @Option(
+            names = "--isolation",
+            paramLabel = "LEVEL",
+            description = "read_committed prints the records of a transaction only once it has committed."
+                    + " read_uncommitted also prints those of open and aborted transactions. Default: read_committed.")
+    private IsolationLevel isolation = IsolationLevel.READ_COMMITTED;
+
     public ConsumeCommand(Console console) {
         this.console = console;
     }
@@ -145,7 +153,7 @@ public final class ConsumeCommand implements Runnable {
                 ThrottleNotice throttled = ThrottleNotice.watch(console, client)) {
             if (group != null) {
                 new GroupConsumeLoop(console, recordFormat, topic.name(), remaining())
-                        .run(client, group, untilEnd ? offsetRanges(client) : null);
+                        .run(client, group, isolation, untilEnd ? offsetRanges(client) : null);
             } else {
                 new Printer(recordFormat, open(client, start)).run();
             }
@@ -219,7 +227,7 @@ public final class ConsumeCommand implements Runnable {
                 .map(number -> client.reader(topic.name(), number))
                 .toList();
         List<CompletableFuture<OffsetRange>> ranges =
-                readers.stream().map(PartitionReader::offsets).toList();
+                readers.stream().map(reader -> reader.offsets(isolation)).toList();
         List<PartitionCursor> cursors = new ArrayList<>();
         for (int i = 0; i < readers.size(); i++) {
             OffsetRange range = await(ranges.get(i));
@@ -227,17 +235,21 @@ public final class ConsumeCommand implements Runnable {
                     ? await(readers.get(i).offsetForTimestamp(start.number())).orElse(range.latest())
                     : start.resolve(range);
             // An offset beyond the end is an error, not an empty result. Fetch it anyway so that the broker reports it.
-            boolean bounded = untilEnd && first <= range.latest();
+            boolean bounded = untilEnd && (first <= range.latest() || first <= highWatermark(readers.get(i)));
             cursors.add(new PartitionCursor(readers.get(i), first, bounded ? range.latest() : Long.MAX_VALUE));
         }
         return cursors;
+    }
+
+    private static long highWatermark(PartitionReader reader) {
+        return await(reader.offsets(IsolationLevel.READ_UNCOMMITTED)).latest();
     }
 
     private Map<TopicPartition, OffsetRange> offsetRanges(MillraceClient client) {
         Map<TopicPartition, CompletableFuture<OffsetRange>> requests = IntStream.range(
                         0, client.partitions(topic.name()))
                 .mapToObj(number -> client.reader(topic.name(), number))
-                .collect(Collectors.toMap(PartitionReader::partition, PartitionReader::offsets));
+                .collect(Collectors.toMap(PartitionReader::partition, reader -> reader.offsets(isolation)));
         return requests.entrySet().stream()
                 .collect(Collectors.toMap(Map.Entry::getKey, request -> await(request.getValue())));
     }
@@ -343,7 +355,7 @@ public final class ConsumeCommand implements Runnable {
         @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are queued.
         private void fetch(PartitionCursor cursor) {
             cursor.reader
-                    .fetch(cursor.nextOffset, FETCH)
+                    .fetch(cursor.nextOffset, FETCH.withIsolationLevel(isolation))
                     .whenComplete((fetched, thrown) -> results.add(new FetchResult(cursor, fetched, thrown)));
         }
 

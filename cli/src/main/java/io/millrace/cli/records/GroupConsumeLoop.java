@@ -1,5 +1,9 @@
 package io.millrace.cli.records;
 
+import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import java.util.HashMap;
+import java.util.function.ToLongFunction;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ShutdownHooks;
@@ -41,6 +45,9 @@ final class GroupConsumeLoop {
     private final RecordFormat format;
     private final String topic;
     private final OutputStream out;
+    /** The last offset that this process committed for each partition. */
+    private final Map<TopicPartition, Long> committed = new HashMap<>();
+
     private long remaining;
     /** Set on SIGINT or SIGTERM. The printed records are then committed and polling stops. */
     private volatile boolean stopping;
@@ -54,10 +61,10 @@ final class GroupConsumeLoop {
     }
 
     /** @param stopAt the offset ranges at the start of the command, or null to wait for more records */
-    void run(MillraceClient client, String group, @Nullable Map<TopicPartition, OffsetRange> stopAt) {
+    void run(MillraceClient client, String group, IsolationLevel isolation, @Nullable Map<TopicPartition, OffsetRange> stopAt) {
         // Commit manually, because a record counts as consumed only once it is flushed to stdout. A slow reader gets a
         // long poll interval, but not an infinite one, because other members may be waiting for revoked partitions.
-        ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group)
+        ConsumerSettings settings = ConsumerSettings.DEFAULT.withIsolationLevel(isolation).withGroup(GroupSettings.of(group)
                 .withAutoCommitInterval(Duration.ZERO)
                 .withMaxPollInterval(Duration.ofMinutes(30)));
         CountDownLatch closed = new CountDownLatch(1);
@@ -83,6 +90,7 @@ final class GroupConsumeLoop {
         consumer.subscribe(List.of(topic));
         while (remaining > 0 && !stopping) {
             print(consumer, consumer.poll(POLL_TIMEOUT));
+            commitGaps(consumer, partition -> Long.MAX_VALUE);
         }
     }
 
@@ -92,6 +100,7 @@ final class GroupConsumeLoop {
         }
         consumer.subscribe(List.of(topic));
         while (remaining > 0 && !stopping) {
+            commitGaps(consumer, end::offset);
             if (end.pauseAndCheckDone(consumer)) {
                 if (end.hasUnfinishedPartitions()) {
                     console.err().println("millrace: the remaining partitions are assigned to other group members");
@@ -140,5 +149,21 @@ final class GroupConsumeLoop {
     private void commit(Consumer consumer, ConsumerRecord last) throws IOException {
         out.flush();
         consumer.commitSync(last);
+        committed.put(last.topicPartition(), last.offset() + 1);
+    }
+
+    /** Commits past the transaction markers and aborted records after the printed ones, so that the lag reaches 0. */
+    private void commitGaps(Consumer consumer, ToLongFunction<TopicPartition> endOffset) {
+        if (remaining == 0) {
+            return; // The position may be after records that were not printed.
+        }
+        committed.keySet().retainAll(consumer.assignment());
+        for (TopicPartition partition : consumer.assignment()) {
+            long position = consumer.position(partition).orElse(0);
+            if (position > committed.getOrDefault(partition, 0L) && position <= endOffset.applyAsLong(partition)) {
+                consumer.commitSync(Map.of(partition, new OffsetAndMetadata(position, "")));
+                committed.put(partition, position);
+            }
+        }
     }
 }

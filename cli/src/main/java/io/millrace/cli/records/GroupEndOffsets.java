@@ -42,15 +42,20 @@ final class GroupEndOffsets {
         });
     }
 
+    /** Returns the end offset of a partition, or 0 if it is finished. */
+    long offset(TopicPartition partition) {
+        return unfinished.getOrDefault(partition, 0L);
+    }
+
     /** Whether the record was written before the command started. */
     boolean includes(ConsumerRecord record) {
-        return record.offset() < unfinished.getOrDefault(record.topicPartition(), 0L);
+        return record.offset() < offset(record.topicPartition());
     }
 
     /** Pauses finished partitions and returns whether to stop. All polled records must be committed or excluded. */
     boolean pauseAndCheckDone(Consumer consumer) {
         for (TopicPartition partition : consumer.assignment()) {
-            if (consumer.position(partition).orElse(0) >= unfinished.getOrDefault(partition, 0L)) {
+            if (consumer.position(partition).orElse(0) >= offset(partition)) {
                 unfinished.remove(partition);
                 consumer.pause(List.of(partition));
             }
