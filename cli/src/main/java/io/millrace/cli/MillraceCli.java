@@ -1,12 +1,12 @@
 package io.millrace.cli;
 
-import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.BrokerCommands;
 import io.millrace.cli.admin.ClusterCommand;
 import io.millrace.cli.admin.ContextCommands;
 import io.millrace.cli.admin.GroupCommands;
 import io.millrace.cli.admin.LauncherCommands;
 import io.millrace.cli.admin.TopicCommands;
+import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.WaitLeadersCommand;
 import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.records.BenchCommand;

@@ -6,15 +6,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
-import io.millrace.protocol.Bytes;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.protocol.Bytes;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -211,7 +211,8 @@ class CliWithBrokersTest {
 
             assertThat(cli("consume held --until-end").out()).isEqualTo("committed\n");
             assertThat(cli("consume held --until-end --offset 3").out()).isEmpty();
-            assertThat(cli("consume held --until-end --isolation read_uncommitted").out())
+            assertThat(cli("consume held --until-end --isolation read_uncommitted")
+                            .out())
                     .isEqualTo("committed\nopen\nlater\n");
             assertThat(cli("transaction list --open").out()).containsPattern("holder +ONGOING");
             assertThat(cli("transaction describe holder").out()).contains("Partitions: held-0");
@@ -220,14 +221,17 @@ class CliWithBrokersTest {
 
             assertThat(cli("consume held --from-beginning -n 2").out()).isEqualTo("committed\nlater\n");
             assertThat(cli("consume held --group held --until-end").out()).isEqualTo("committed\nlater\n");
-            assertThat(cliJson("group describe held --json").at("/partitions/0/committedOffset").asLong())
+            assertThat(cliJson("group describe held --json")
+                            .at("/partitions/0/committedOffset")
+                            .asLong())
                     .as("the offset after the abort marker")
                     .isEqualTo(5);
         }
     }
 
     private static void send(TransactionalProducer producer, String topic, String value) {
-        producer.send(ProducerRecord.of(topic, Bytes.wrap(value.getBytes(UTF_8)))).join();
+        producer.send(ProducerRecord.of(topic, Bytes.wrap(value.getBytes(UTF_8))))
+                .join();
     }
 
     @Test

@@ -151,8 +151,7 @@ public final class TransactionCommands extends CommandGroup {
     }
 
     private static String table(List<TransactionDescription> transactions) {
-        Table table =
-                new Table("TRANSACTIONAL-ID", "STATE", "OPEN-FOR", "TIMEOUT", "PRODUCER", "EPOCH", "COORDINATOR");
+        Table table = new Table("TRANSACTIONAL-ID", "STATE", "OPEN-FOR", "TIMEOUT", "PRODUCER", "EPOCH", "COORDINATOR");
         transactions.forEach(transaction -> table.row(
                 Text.printable(transaction.transactionalId()),
                 transaction.state(),

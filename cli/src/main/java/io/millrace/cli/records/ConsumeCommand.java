@@ -1,6 +1,5 @@
 package io.millrace.cli.records;
 
-import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
@@ -9,6 +8,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.protocol.TopicPartition;

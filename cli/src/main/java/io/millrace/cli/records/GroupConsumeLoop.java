@@ -1,9 +1,5 @@
 package io.millrace.cli.records;
 
-import io.millrace.client.consumer.IsolationLevel;
-import io.millrace.client.consumer.OffsetAndMetadata;
-import java.util.HashMap;
-import java.util.function.ToLongFunction;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ShutdownHooks;
@@ -12,6 +8,8 @@ import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
@@ -19,10 +17,12 @@ import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,12 +61,18 @@ final class GroupConsumeLoop {
     }
 
     /** @param stopAt the offset ranges at the start of the command, or null to wait for more records */
-    void run(MillraceClient client, String group, IsolationLevel isolation, @Nullable Map<TopicPartition, OffsetRange> stopAt) {
+    void run(
+            MillraceClient client,
+            String group,
+            IsolationLevel isolation,
+            @Nullable Map<TopicPartition, OffsetRange> stopAt) {
         // Commit manually, because a record counts as consumed only once it is flushed to stdout. A slow reader gets a
         // long poll interval, but not an infinite one, because other members may be waiting for revoked partitions.
-        ConsumerSettings settings = ConsumerSettings.DEFAULT.withIsolationLevel(isolation).withGroup(GroupSettings.of(group)
-                .withAutoCommitInterval(Duration.ZERO)
-                .withMaxPollInterval(Duration.ofMinutes(30)));
+        ConsumerSettings settings = ConsumerSettings.DEFAULT
+                .withIsolationLevel(isolation)
+                .withGroup(GroupSettings.of(group)
+                        .withAutoCommitInterval(Duration.ZERO)
+                        .withMaxPollInterval(Duration.ofMinutes(30)));
         CountDownLatch closed = new CountDownLatch(1);
         Consumer consumer = client.newConsumer(settings);
         ShutdownHooks.run(() -> leave(consumer, closed), () -> {

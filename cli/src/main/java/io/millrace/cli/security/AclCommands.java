@@ -1,9 +1,9 @@
 package io.millrace.cli.security;
 
-import io.millrace.cli.support.CommandGroup;
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
 import io.millrace.cli.support.Json;

@@ -1,7 +1,7 @@
 package io.millrace.cli.security;
 
-import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.CommandGroup;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Contexts;

@@ -1,10 +1,5 @@
 package io.millrace.client.internal.admin;
 
-import io.millrace.client.admin.TransactionDescription;
-import io.millrace.protocol.v1.ListTransactionsRequest;
-import io.millrace.protocol.v1.DescribeTransactionRequest;
-import io.millrace.protocol.v1.ForceAbortTransactionRequest;
-import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;
@@ -22,6 +17,7 @@ import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.admin.TransactionDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
@@ -44,7 +40,9 @@ import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeGroupRequest;
 import io.millrace.protocol.v1.DescribeTopicRequest;
+import io.millrace.protocol.v1.DescribeTransactionRequest;
 import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.ForceAbortTransactionRequest;
 import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
@@ -52,6 +50,7 @@ import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
+import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.ListVotersRequest;
 import io.millrace.protocol.v1.PartitionDestination;
 import io.millrace.protocol.v1.PartitionReplicas;
@@ -62,6 +61,7 @@ import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.protocol.v1.TopicReplication;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
@@ -380,18 +380,26 @@ public final class DefaultAdmin implements Admin {
     public List<TransactionDescription> listTransactions() {
         ListTransactionsRequest request = ListTransactionsRequest.getDefaultInstance();
         return Futures.await(caller.read(TransactionServiceGrpc.getListTransactionsMethod(), request))
-                .getTransactionsList().stream().map(TransactionResponses::description).toList();
+                .getTransactionsList()
+                .stream()
+                .map(TransactionResponses::description)
+                .toList();
     }
 
     @Override
     public TransactionDescription describeTransaction(String transactionalId) {
-        DescribeTransactionRequest request = DescribeTransactionRequest.newBuilder().setTransactionalId(transactionalId).build();
-        return TransactionResponses.description(Futures.await(caller.read(TransactionServiceGrpc.getDescribeTransactionMethod(), request)));
+        DescribeTransactionRequest request = DescribeTransactionRequest.newBuilder()
+                .setTransactionalId(transactionalId)
+                .build();
+        return TransactionResponses.description(
+                Futures.await(caller.read(TransactionServiceGrpc.getDescribeTransactionMethod(), request)));
     }
 
     @Override
     public void abortTransaction(String transactionalId) {
-        ForceAbortTransactionRequest request = ForceAbortTransactionRequest.newBuilder().setTransactionalId(transactionalId).build();
+        ForceAbortTransactionRequest request = ForceAbortTransactionRequest.newBuilder()
+                .setTransactionalId(transactionalId)
+                .build();
         Futures.await(sendChange(TransactionServiceGrpc.getForceAbortTransactionMethod(), request));
     }
 
