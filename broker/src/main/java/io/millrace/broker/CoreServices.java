@@ -116,6 +116,10 @@ final class CoreServices {
         return transactions;
     }
 
+    LedPartitions ledPartitions() {
+        return ledPartitions;
+    }
+
     LocalReplicaHost replicas() {
         return replicas;
     }

@@ -222,6 +222,7 @@ final class RequestServices {
                 apis.consume()::streamCount,
                 shared.caches()::sizeBytes,
                 shared.openLogs(),
+                core.ledPartitions(),
                 settings.diskReserve(),
                 shared.diskReport(),
                 resources.connections().peers(),

@@ -9,6 +9,7 @@ import static io.millrace.protocol.v1.ErrorReason.UNKNOWN_TRANSACTIONAL_ID;
 import static io.millrace.protocol.v1.ErrorReason.UNSTABLE_OFFSETS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.grpc.Context;
 import io.grpc.stub.StreamObserver;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
@@ -21,9 +22,12 @@ import io.millrace.protocol.v1.EndTransactionRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchOffsetsRequest;
 import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.FetchedPartition;
 import io.millrace.protocol.v1.ForceAbortTransactionRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.Isolation;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
@@ -31,12 +35,16 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
+import io.millrace.protocol.v1.SubscribePartition;
+import io.millrace.protocol.v1.SubscribeRequest;
+import io.millrace.protocol.v1.SubscribeResponse;
 import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.protocol.v1.Transaction;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionPartition;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.protocol.v1.TransactionState;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -97,6 +105,37 @@ class TransactionApiTest extends SingleBrokerTestBase {
 
         assertThat(committed(0)).containsExactly("a", "b");
         assertThat(read(0, Isolation.READ_UNCOMMITTED)).containsExactly("a", "a", "b");
+    }
+
+    @Test
+    void openTransactionLimitsLookupsAndShowsInTheMetrics() throws Exception {
+        messages.produce(records(topic, 0, value("plain")));
+        Transaction transaction = begin();
+        write(transaction, 0, "a");
+        write(transaction, 0, "b");
+
+        ListOffsetsResponse offsets = messages.listOffsets(
+                ListOffsetsRequest.newBuilder().setTopic(topic).build());
+        assertThat(offsets.getLatest()).isEqualTo(3);
+        assertThat(offsets.getLastStableOffset()).isEqualTo(1);
+        assertThat(broker.http("/metrics").body())
+                .contains("millrace_partition_transactions_open{topic=\"" + topic + "\"} 1")
+                .contains("millrace_stable_offset_lag_max{topic=\"" + topic + "\"} 2");
+        try (Context.CancellableContext call = Context.current().withCancellation()) {
+            Iterator<SubscribeResponse> stream = call.call(() -> messages.subscribe(SubscribeRequest.newBuilder()
+                    .addPartitions(
+                            SubscribePartition.newBuilder().setTopic(topic).setEnd(SubscribePartition.End.LATEST))
+                    .build()));
+            assertThat(stream.next().getFetched().getNextOffset()).isEqualTo(1);
+
+            commit(transaction);
+
+            FetchedPartition fetched = stream.next().getFetched();
+            assertThat(fetched.getRecordsList())
+                    .extracting(record -> record.getOffset())
+                    .containsExactly(1L, 2L);
+            assertThat(fetched.getNextOffset()).isEqualTo(4);
+        }
     }
 
     @Test

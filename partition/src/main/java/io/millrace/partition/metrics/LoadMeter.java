@@ -14,6 +14,8 @@ public final class LoadMeter {
     private final AtomicLong bytesOut = new AtomicLong();
     private final AtomicLong requests = new AtomicLong();
     private final AtomicInteger laggingMembers = new AtomicInteger();
+    private final AtomicInteger openTransactions = new AtomicInteger();
+    private final AtomicLong stableOffsetLag = new AtomicLong();
     private volatile @Nullable ReplicaLog log;
 
     public void produced(int bytes) {
@@ -34,6 +36,11 @@ public final class LoadMeter {
         laggingMembers.lazySet(count);
     }
 
+    public void setTransactions(int open, long lag) {
+        openTransactions.lazySet(open);
+        stableOffsetLag.lazySet(lag);
+    }
+
     private static void add(AtomicLong counter, long delta) {
         counter.lazySet(counter.getPlain() + delta);
     }
@@ -50,6 +57,15 @@ public final class LoadMeter {
 
     public long requests() {
         return requests.get();
+    }
+
+    public int openTransactions() {
+        return openTransactions.get();
+    }
+
+    /** Returns the number of offsets from the last stable offset to the high watermark. */
+    public long stableOffsetLag() {
+        return stableOffsetLag.get();
     }
 
     /** Returns the size of the log. */

@@ -201,8 +201,11 @@ public final class TransactionIndex {
         committed.values().removeIf(state -> !state.isOpen() && state.millis() < before);
     }
 
-    /** Forgets the aborted transactions that have no records from this offset on. */
-    void removeAbortedBefore(long offset) {
+    /**
+     * Forgets the aborted transactions that have no records from this offset on. The earlier records must have been
+     * deleted or compacted. Replicas compact independently, so they can differ in what they have forgotten.
+     */
+    public void removeAbortedBefore(long offset) {
         aborts.removeBefore(offset);
     }
 

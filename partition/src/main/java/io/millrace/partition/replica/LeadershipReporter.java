@@ -30,7 +30,12 @@ final class LeadershipReporter {
         return load;
     }
 
+    void reportTransactions() {
+        load.setTransactions(state.openTransactions(), state.offsets().highWatermark() - state.lastStableOffset());
+    }
+
     void publishLoad() {
+        reportTransactions();
         ledPartitions.add(state.id(), load);
     }
 

@@ -178,6 +178,7 @@ final class RaftEventHandler {
         serveIfReady();
         writes.propose();
         reads.onCommitted();
+        leadership.reportTransactions();
         reassignment.reportIfComplete();
     }
 

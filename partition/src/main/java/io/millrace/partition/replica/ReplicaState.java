@@ -161,6 +161,17 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         return Math.max(stable, Math.min(logStartOffset(), highWatermark));
     }
 
+    @Override
+    public long commitIndex() {
+        return offsets().commitIndex();
+    }
+
+    @Override
+    public void forgetCompactedAborts() {
+        long offset = Math.min(log().startOffset(), log().compactedEndOffset());
+        transactions().ifPresent(index -> index.removeAbortedBefore(offset));
+    }
+
     int openTransactions() {
         return transactions().map(TransactionIndex::openCount).orElse(0);
     }

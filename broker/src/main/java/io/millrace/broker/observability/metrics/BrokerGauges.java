@@ -17,6 +17,7 @@ import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.transport.PeerConnections;
@@ -46,6 +47,7 @@ public final class BrokerGauges {
             IntSupplier consumeStreams,
             LongSupplier cacheBytes,
             OpenLogs logs,
+            LedPartitions led,
             DiskReserve diskReserve,
             DiskReport disk,
             PeerConnections peerConnections,
@@ -56,6 +58,8 @@ public final class BrokerGauges {
     private final TopicMeters topics;
     private final Sources sources;
     private final MultiGauge logBytes;
+    private final MultiGauge openTransactions;
+    private final MultiGauge stableOffsetLag;
     private final GroupLagMeters groupLags;
 
     BrokerGauges(MeterRegistry registry, TopicMeters topics, Sources sources) {
@@ -64,6 +68,13 @@ public final class BrokerGauges {
         this.sources = sources;
         this.logBytes = MultiGauge.builder("millrace.log.bytes")
                 .description("Size of the logs on this broker in bytes, excluding indexes and preallocated space.")
+                .register(registry);
+        this.openTransactions = MultiGauge.builder("millrace.partition.transactions.open")
+                .description("Open transactions in the partitions that this broker leads, counted once per partition.")
+                .register(registry);
+        this.stableOffsetLag = MultiGauge.builder("millrace.stable.offset.lag.max")
+                .description("The most offsets that an open transaction hides from committed reads, "
+                        + "among the partitions that this broker leads.")
                 .register(registry);
         this.groupLags = new GroupLagMeters(registry, topics.topicsMax());
         gauge(
@@ -235,11 +246,28 @@ public final class BrokerGauges {
             if (existing.containsKey(topic)) { // a log may outlive its topic for a moment
                 topics.of(topic);
             }
-            boolean hasOwnSeries = topics.hasOwnSeries(topic) || TopicName.isInternal(topic);
-            bytesByLabel.merge(hasOwnSeries ? topic : TopicMeters.OTHER, bytes, Long::sum);
+            bytesByLabel.merge(label(topic), bytes, Long::sum);
         });
-        logBytes.register(
-                bytesByLabel.entrySet().stream()
+        register(logBytes, bytesByLabel);
+        Map<String, Long> openByLabel = new TreeMap<>();
+        Map<String, Long> lagByLabel = new TreeMap<>();
+        sources.led().forEach((replica, meter) -> {
+            if (!TopicName.isInternal(replica.topic())) {
+                openByLabel.merge(label(replica.topic()), (long) meter.openTransactions(), Long::sum);
+                lagByLabel.merge(label(replica.topic()), meter.stableOffsetLag(), Math::max);
+            }
+        });
+        register(openTransactions, openByLabel);
+        register(stableOffsetLag, lagByLabel);
+    }
+
+    private String label(String topic) {
+        return topics.hasOwnSeries(topic) || TopicName.isInternal(topic) ? topic : TopicMeters.OTHER;
+    }
+
+    private static void register(MultiGauge gauge, Map<String, Long> byLabel) {
+        gauge.register(
+                byLabel.entrySet().stream()
                         .map(entry -> MultiGauge.Row.of(Tags.of("topic", entry.getKey()), entry.getValue()))
                         .toList(),
                 true);

@@ -559,4 +559,39 @@ class ConsumeSessionTest {
         assertThat(leaves).hasSize(1);
         assertThat(offsetFetches).isEmpty();
     }
+
+    @Test
+    void commitOfTheLastRecordAlsoPassesTheMarkerAfterIt() {
+        join(0);
+        supply(2);
+        assertThat(read()).hasSize(1);
+        FetchResponse marker = FetchResponse.newBuilder()
+                .setTopicId(TOPIC_ID)
+                .setNextOffset(103)
+                .build();
+        fetches.remove().respond(new OutboundResponse<>(marker, () -> {}));
+        assertThat(commits).isEmpty();
+
+        commit(0, 101);
+        assertThat(commits.element().request.getOffsets(0).getOffset()).isEqualTo(101);
+        confirmCommit();
+        commit(0, 102);
+        assertThat(commits.element().request.getOffsets(0).getOffset()).isEqualTo(103);
+    }
+
+    @Test
+    void startAtLatestDoesNotSkipAnOpenTransaction() {
+        session = newSession(SubscribePartition.End.LATEST);
+        session.advance();
+        heartbeats.removeLast().respond(assignment(1, 0));
+        offsetFetches.remove().respond(FetchOffsetsResponse.getDefaultInstance());
+
+        ranges.remove()
+                .respond(ListOffsetsResponse.newBuilder()
+                        .setLatest(50)
+                        .setLastStableOffset(40)
+                        .build());
+
+        assertThat(fetches.element().request.getOffset()).isEqualTo(40);
+    }
 }

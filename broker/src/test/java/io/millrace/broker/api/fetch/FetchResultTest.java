@@ -2,17 +2,34 @@ package io.millrace.broker.api.fetch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchResponse;
 import java.util.Collections;
+import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
 
 class FetchResultTest {
+    @Test
+    void decodedRecordsOmitMarkersButTheNextOffsetPassesThem() {
+        byte[] marker = new TransactionMarker(7, (short) 0, 1, true).toBatch(42).toByteArray();
+        PartitionReply.Fetched fetched = new PartitionReply.Fetched(1, LogSlice.of(Payload.wrap(marker)), 0, 9, 5);
+
+        FetchResponse response = FetchResult.of(fetched, FetchRequest.Format.RECORDS, 0, 10_000)
+                .response(new PartitionTarget("orders", 7, 0), OptionalInt.empty());
+
+        assertThat(response.getRecordsList()).isEmpty();
+        assertThat(response.getNextOffset()).isEqualTo(1);
+        assertThat(response.getLastStableOffset()).isEqualTo(5);
+    }
+
     @Test
     void heapSizeIncludesTheObjectsOfDecodedHeaders() {
         RecordBatchBuilder builder = new RecordBatchBuilder(10_000);

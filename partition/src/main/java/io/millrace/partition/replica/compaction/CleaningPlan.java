@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.compaction;
 
+import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.SegmentedLog;
@@ -16,23 +17,38 @@ import java.util.OptionalLong;
  * @param lastIndex the last entry that the round may read
  * @param tombstonesUntilMillis tombstones whose {@link CompactedLog.Frame#tombstoneMillis()} is at most this expire
  * @param inputBytes the size of the data to clean, which is also about the largest size of the result
+ * @param aborted the aborted transactions among the entries that the round may read
  */
-public record CleaningPlan(long logStartOffset, long lastIndex, long tombstonesUntilMillis, long inputBytes) {
+public record CleaningPlan(
+        long logStartOffset, long lastIndex, long tombstonesUntilMillis, long inputBytes, AbortedTransactions aborted) {
     /**
      * A round takes no more segments once it has this many bytes and as many as the compacted log. A large backlog then
      * needs neither much free space nor a long round that delays other partitions.
      */
     private static final long ROUND_BYTES = 256 << 20;
 
+    /** Returns the round that is due in a log without transactions, if any. */
+    public static Optional<CleaningPlan> of(
+            SegmentedLog log, CompactionPolicy policy, long stableIndex, long logStartOffset, long nowMillis) {
+        return of(log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis);
+    }
+
     /**
      * Returns the round that is due, if any. Like Kafka, it cleans only sealed segments.
      *
-     * @param stableIndex an index up to which the entries in the log's files are committed. With transactions, it must
-     *     also be below the last stable offset.
+     * @param stableIndex an index up to which the entries in the log's files are committed
+     * @param stableOffset the last stable offset; the round takes no segment that reaches beyond it
+     * @param aborted the aborted transactions from {@code logStartOffset} to {@code stableOffset}
      * @param nowMillis the cluster's time, which may be too early but must not be too late
      */
     public static Optional<CleaningPlan> of(
-            SegmentedLog log, CompactionPolicy policy, long stableIndex, long logStartOffset, long nowMillis) {
+            SegmentedLog log,
+            CompactionPolicy policy,
+            long stableIndex,
+            long logStartOffset,
+            long stableOffset,
+            AbortedTransactions aborted,
+            long nowMillis) {
         List<SegmentSummary> segments = log.segments();
         Optional<CompactedLogSummary> compacted = log.compacted().summary();
         long cleanOffset = Math.max(
@@ -54,6 +70,7 @@ public record CleaningPlan(long logStartOffset, long lastIndex, long tombstonesU
             long ageMillis = nowMillis - segment.maxTimestamp();
             boolean isDirty = segment.nextOffset() > Math.max(cleanOffset, segment.baseOffset());
             if (segment.lastIndex() > stableIndex
+                    || segment.nextOffset() > stableOffset
                     || (isDirty && policy.minLagMillis() > 0 && ageMillis < policy.minLagMillis())) {
                 break;
             }
@@ -69,8 +86,8 @@ public record CleaningPlan(long logStartOffset, long lastIndex, long tombstonesU
         }
         due |= dirtyBytes > 0 && dirtyBytes >= policy.minDirtyRatio() * (dirtyBytes + cleanBytes);
         return due
-                ? Optional.of(
-                        new CleaningPlan(logStartOffset, lastIndex, tombstonesUntilMillis, cleanBytes + takenBytes))
+                ? Optional.of(new CleaningPlan(
+                        logStartOffset, lastIndex, tombstonesUntilMillis, cleanBytes + takenBytes, aborted))
                 : Optional.empty();
     }
 

@@ -9,6 +9,7 @@ import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
@@ -23,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * One round of log compaction. It finds the latest offset of each key in the records that have not been cleaned yet,
  * and then copies the surviving records of the compacted log and of the segments into a new compacted log. It never
  * changes the Raft log, which may be written concurrently.
+ *
+ * <p>A round reads only transactions that have ended. It removes the aborted ones, so a compacted log holds only
+ * committed records. It also removes markers, because neither consumers nor the producer state need them there.
  */
 public final class LogCleaner {
     private static final int READ_BYTES = 256 << 10;
@@ -118,11 +122,14 @@ public final class LogCleaner {
     private CompactedLogSummary copy(KeyTable keys, CompactedLogWriter writer) throws IOException {
         scan(startOffset, endOffset, frame -> {
             keptTombstone = false;
-            RecordBatch batch = isCompactable(frame.batch())
-                    ? RecordBatchFilter.retain(frame.batch(), record -> survives(record, frame, keys))
-                    : frame.batch();
+            RecordBatch batch = frame.batch();
+            if (isCompactable(batch)) {
+                batch = RecordBatchFilter.retain(batch, record -> survives(record, frame, keys));
+            } else if (!batch.isControl()) {
+                batch = RecordBatchFilter.empty(batch);
+            }
             // The last batch stays even if it is empty, so that a consumer's position reaches the end of the file.
-            if (batch.recordCount() > 0 || batch.nextOffset() == endOffset) {
+            if ((batch.recordCount() > 0 && !batch.isControl()) || batch.nextOffset() == endOffset) {
                 writer.append(batch, tombstoneMillis(frame));
                 control.onProgress(batch.sizeInBytes());
             }
@@ -131,12 +138,9 @@ public final class LogCleaner {
         return writer.finish(cleanOffset, control.nowMillis());
     }
 
-    /**
-     * Returns whether the batch's records can replace and be replaced by others. Transactional and control batches are
-     * copied unchanged, because the cleaner does not know which transactions were aborted.
-     */
-    private static boolean isCompactable(RecordBatch batch) {
-        return !batch.isControl() && !batch.isTransactional();
+    /** Returns whether the batch's records can replace and be replaced by others. */
+    private boolean isCompactable(RecordBatch batch) {
+        return !batch.isControl() && !CommittedBatches.isAborted(batch, plan.aborted());
     }
 
     private boolean survives(RecordCursor record, Frame frame, KeyTable keys) {

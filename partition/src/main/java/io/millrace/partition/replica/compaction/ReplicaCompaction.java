@@ -3,6 +3,7 @@ package io.millrace.partition.replica.compaction;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.LogCorruption;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.cache.ReplicaLog.StableFiles;
@@ -39,6 +40,16 @@ public final class ReplicaCompaction {
 
         void advanceLogStartOffset(long offset);
 
+        long commitIndex();
+
+        long lastStableOffset();
+
+        /** Returns the transactions, or empty while committed entries are being replayed. */
+        Optional<TransactionIndex> transactions();
+
+        /** Forgets the aborted transactions whose records compaction has removed. */
+        void forgetCompactedAborts();
+
         void onCorruption(String problem);
     }
 
@@ -50,6 +61,12 @@ public final class ReplicaCompaction {
     private final ActorRef<RaftCommand> raft;
     private @Nullable CompactionCheck lastCheck;
     private @Nullable CompletableFuture<Boolean> work;
+
+    // A last stable offset, and the commit index at which it was observed.
+    private long observedStableOffset;
+    private long observedIndex;
+    /** The latest observed offset whose markers a majority has fsynced. */
+    private long flushedStableOffset;
 
     public ReplicaCompaction(ActorContext<ReplicaMessage> actor, Replica replica, ActorRef<RaftCommand> raft) {
         this.actor = actor;
@@ -64,9 +81,12 @@ public final class ReplicaCompaction {
     public void onCheck(CompactionCheck check) {
         lastCheck = check;
         StableFiles files = replica.stableFiles().orElse(null);
-        if (files == null) {
+        TransactionIndex transactions =
+                files == null ? null : replica.transactions().orElse(null);
+        if (files == null || transactions == null) {
             return;
         }
+        replica.forgetCompactedAborts();
         SegmentedLog log = files.log();
         // Also without a policy, and repeatedly: a leader postpones the truncation while a follower needs the entries.
         CleaningPlan.lastReplacedIndex(log, files.stableIndex())
@@ -86,10 +106,33 @@ public final class ReplicaCompaction {
             await(check.scheduler().delete(log, startOffset));
         } else {
             long stableIndex = Math.min(files.stableIndex(), replica.quorumFlushedIndex());
+            long stableOffset = updateFlushedStableOffset();
             replica.compactionPolicy()
-                    .flatMap(policy -> CleaningPlan.of(log, policy, stableIndex, startOffset, check.nowMillis()))
+                    .flatMap(policy -> CleaningPlan.of(
+                            log,
+                            policy,
+                            stableIndex,
+                            startOffset,
+                            stableOffset,
+                            transactions.aborted(startOffset, stableOffset),
+                            check.nowMillis()))
                     .ifPresent(plan -> await(check.scheduler().clean(log, plan)));
         }
+    }
+
+    /**
+     * Returns a last stable offset that no power failure can lower. Under a relaxed flush policy, a marker can be lost
+     * although the records of its transaction were fsynced.
+     */
+    private long updateFlushedStableOffset() {
+        long flushedIndex = replica.quorumFlushedIndex();
+        if (observedIndex <= flushedIndex) {
+            flushedStableOffset = observedStableOffset;
+            observedIndex = replica.commitIndex();
+            observedStableOffset = replica.lastStableOffset();
+        }
+        return Math.min(
+                replica.lastStableOffset(), observedIndex <= flushedIndex ? observedStableOffset : flushedStableOffset);
     }
 
     private void await(CompletableFuture<Boolean> started) {

@@ -16,6 +16,7 @@ import java.util.Optional;
 public final class PartitionStateMachine implements StateMachine {
     private final Optional<DedupBounds> bounds;
     private final long logStartOffsetMin;
+    private final boolean keepsAborts;
     private ProducerState state;
 
     /** Creates a state machine without content deduplication. */
@@ -24,16 +25,22 @@ public final class PartitionStateMachine implements StateMachine {
     }
 
     public PartitionStateMachine(Optional<DedupBounds> bounds) {
-        this(bounds, 0);
+        this(bounds, 0, true);
     }
 
     /**
-     * Creates a state machine for building a snapshot.
+     * Creates a state machine for building the snapshot that replaces a prefix of the log. The snapshot has no aborted
+     * transactions, because the records that it replaces are deleted or compacted.
      *
      * @param logStartOffsetMin the replica's current log start offset. The entry that set it usually follows the
      *     snapshot's position, but the snapshot must show that the records it replaces were deleted on purpose.
      */
     public PartitionStateMachine(Optional<DedupBounds> bounds, long logStartOffsetMin) {
+        this(bounds, logStartOffsetMin, false);
+    }
+
+    private PartitionStateMachine(Optional<DedupBounds> bounds, long logStartOffsetMin, boolean keepsAborts) {
+        this.keepsAborts = keepsAborts;
         this.logStartOffsetMin = logStartOffsetMin;
         this.bounds = bounds;
         this.state = new ProducerState(bounds);
@@ -48,6 +55,9 @@ public final class PartitionStateMachine implements StateMachine {
     @Override
     public Payload snapshot() {
         state.advanceLogStartOffset(logStartOffsetMin);
+        if (!keepsAborts) {
+            state.transactions().removeAbortedBefore(Long.MAX_VALUE);
+        }
         return Payload.wrap(state.toBytes());
     }
 
