@@ -35,13 +35,16 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.UUID;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.ListTransactionsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.admin.TransactionListing;
 import org.apache.kafka.clients.admin.TransactionState;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.InvalidProducerEpochException;
 import org.apache.kafka.common.errors.ProducerFencedException;
@@ -113,6 +116,25 @@ class KafkaTransactionsTest {
         }
         assertThat(committed(0)).containsExactly("a", "b");
         assertThat(committed(1)).containsExactly("a", "b");
+    }
+
+    @Test
+    void latestOffsetOfACommittedReadIsTheLastStableOffset() throws Exception {
+        try (var producer = transactionalProducer()) {
+            begin(producer, "open");
+
+            assertThat(latest(IsolationLevel.READ_COMMITTED)).isZero();
+            assertThat(latest(IsolationLevel.READ_UNCOMMITTED)).isEqualTo(1);
+            producer.abortTransaction();
+        }
+    }
+
+    private long latest(IsolationLevel isolation) throws Exception {
+        TopicPartition partition = new TopicPartition(name, 0);
+        return admin.listOffsets(Map.of(partition, OffsetSpec.latest()), new ListOffsetsOptions(isolation))
+                .partitionResult(partition)
+                .get()
+                .offset();
     }
 
     @Test
