@@ -1,5 +1,8 @@
 package io.millrace.broker;
 
+import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
+import akka.actor.typed.javadsl.Behaviors;
+import java.time.Duration;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
@@ -90,6 +93,7 @@ final class RequestServices {
                 producerIds,
                 Math.toIntExact(settings.transactions().maxTimeout().toMillis()));
         core.transactions().connect(new MarkerWriter(topics::metadata, gateway, groups, shared.clocks()::latestMillis));
+        startOrphanCheck(gateway, transactions, groups);
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
@@ -176,6 +180,22 @@ final class RequestServices {
                 () -> liveSettings.get().clientListener().pendingBytesMax(),
                 () -> liveSettings.get().clientListener().pendingRequestsMax(),
                 resources.metrics().requests());
+    }
+
+    private void startOrphanCheck(PartitionGateway gateway, TransactionCoordinatorClient transactions, GroupCoordinatorClient groups) {
+        OrphanedTransactionResolver resolver = new OrphanedTransactionResolver(
+                core.ledPartitions(), this::isLedLocally, gateway, transactions, groups, shared.clocks()::latestMillis,
+                resources.metrics().transactions().orphanCounter());
+        Duration interval = settings.transactions().orphanCheckInterval();
+        context.spawn(
+                Behaviors.<Runnable>withTimers(timers -> {
+                    timers.startTimerWithFixedDelay(resolver::check, interval);
+                    return Behaviors.receiveMessage(check -> {
+                        check.run();
+                        return Behaviors.same();
+                    });
+                }),
+                "orphaned-transactions");
     }
 
     private InspectionService startInspection() {

@@ -114,8 +114,9 @@ public record BrokerSettings(
      *
      * @param maxTimeout the longest transaction timeout that a producer may request
      * @param idExpiration how long an unused transactional id is kept
+     * @param orphanCheckInterval how often the broker looks for transactions that no coordinator knows
      */
-    public record Transactions(Duration maxTimeout, Duration idExpiration) {}
+    public record Transactions(Duration maxTimeout, Duration idExpiration, Duration orphanCheckInterval) {}
 
     /** The format of log lines. */
     public enum LogFormat {

@@ -16,6 +16,7 @@ public final class LoadMeter {
     private final AtomicInteger laggingMembers = new AtomicInteger();
     private final AtomicInteger openTransactions = new AtomicInteger();
     private final AtomicLong stableOffsetLag = new AtomicLong();
+    private final AtomicLong oldestTransactionOffset = new AtomicLong(-1);
     private volatile @Nullable ReplicaLog log;
 
     public void produced(int bytes) {
@@ -36,9 +37,10 @@ public final class LoadMeter {
         laggingMembers.lazySet(count);
     }
 
-    public void setTransactions(int open, long lag) {
+    public void setTransactions(int open, long lastStableOffset, long highWatermark) {
         openTransactions.lazySet(open);
-        stableOffsetLag.lazySet(lag);
+        stableOffsetLag.lazySet(highWatermark - lastStableOffset);
+        oldestTransactionOffset.lazySet(open == 0 ? -1 : lastStableOffset);
     }
 
     private static void add(AtomicLong counter, long delta) {
@@ -66,6 +68,11 @@ public final class LoadMeter {
     /** Returns the number of offsets from the last stable offset to the high watermark. */
     public long stableOffsetLag() {
         return stableOffsetLag.get();
+    }
+
+    /** Returns the first offset of the oldest open transaction, or -1 if there is none. */
+    public long oldestTransactionOffset() {
+        return oldestTransactionOffset.get();
     }
 
     /** Returns the size of the log. */

@@ -31,7 +31,7 @@ final class LeadershipReporter {
     }
 
     void reportTransactions() {
-        load.setTransactions(state.openTransactions(), state.offsets().highWatermark() - state.lastStableOffset());
+        load.setTransactions(state.openTransactions(), state.lastStableOffset(), state.offsets().highWatermark());
     }
 
     void publishLoad() {

@@ -144,6 +144,28 @@ public final class GroupCoordinatorClient {
         return all;
     }
 
+    /**
+     * Lists the transactions that have pending offsets. A coordinator that does not respond is left out.
+     *
+     * @param selected selects the partitions of {@code __groups} to query
+     */
+    public CompletionStage<List<GroupReply.PendingTransaction>> pendingTransactions(Predicate<PartitionKey> selected, long deadlineMillis) {
+        CompletionStage<List<GroupReply.PendingTransaction>> all = CompletableFuture.completedFuture(new ArrayList<>());
+        TopicMetadata topic = coordinators.topic().orElse(null);
+        for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
+            if (selected.test(new PartitionKey(topic.id(), i))) {
+                var listed = send(topic, i, new GroupCommand.ListPending(), 0, deadlineMillis)
+                        .thenApply(reply -> unwrapReply(reply, GroupReply.PendingListed.class).transactions())
+                        .exceptionally(thrown -> List.of());
+                all = all.thenCombine(listed, (list, more) -> {
+                    list.addAll(more);
+                    return list;
+                });
+            }
+        }
+        return all;
+    }
+
     /** Returns the group's partition of {@code __groups}, and creates the topic first if necessary. */
     public CompletionStage<PartitionKey> locate(String group, long timeoutMillis) {
         return coordinators
@@ -174,6 +196,7 @@ public final class GroupCoordinatorClient {
     private static CommandKind kindOf(GroupCommand command) {
         if (command instanceof GroupCommand.FetchOffsets
                 || command instanceof GroupCommand.ListGroups
+                || command instanceof GroupCommand.ListPending
                 || command instanceof GroupCommand.DescribeClassic
                 || command instanceof GroupCommand.Describe) {
             return CommandKind.READ;

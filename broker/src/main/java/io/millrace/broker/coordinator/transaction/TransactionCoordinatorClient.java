@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.transaction;
 
+import io.millrace.broker.coordinator.transaction.state.Participation;
+import java.util.stream.IntStream;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient;
@@ -169,6 +171,18 @@ public final class TransactionCoordinatorClient {
                             ? listPages(topic, partition, found, deadlineMillis)
                             : CompletableFuture.completedFuture(found);
                 });
+    }
+
+    /** Returns what the coordinators know about each participation. Fails unless all of them respond. */
+    CompletionStage<List<Participation.Status>> statusesOf(List<Participation> participations, long deadlineMillis) {
+        TransactionCommand check = new TransactionCommand.CheckParticipations(participations);
+        return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
+                .mapToObj(partition -> send(topic, partition, check, CommandKind.READ, deadlineMillis)
+                        .thenApply(reply -> ((TransactionReply.Checked) reply).statuses()))
+                .reduce((first, second) -> first.thenCombine(second, (some, more) -> IntStream.range(0, some.size())
+                        .mapToObj(i -> some.get(i).combine(more.get(i)))
+                        .toList()))
+                .orElseThrow());
     }
 
     /** Returns the id's partition of {@code __transactions}, and creates the topic first if necessary. */

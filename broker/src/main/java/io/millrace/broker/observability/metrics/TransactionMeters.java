@@ -39,6 +39,14 @@ public final class TransactionMeters {
         Objects.requireNonNull(ended.get(outcome)).increment();
     }
 
+    /** Registers and returns the counter of orphaned transactions. */
+    public Runnable orphanCounter() {
+        return Counter.builder("millrace.transactions.orphaned")
+                .description("Open transactions that this broker ended in a partition or group because no "
+ + "coordinator had them in progress.")
+                .register(registry)::increment;
+    }
+
     public void registerGauges(LongSupplier inProgress, LongSupplier oldestAgeMillis) {
         Gauge.builder("millrace.transactions.open", inProgress::getAsLong)
                 .description("Transactions that this broker coordinates and that are open or wait for their markers.")

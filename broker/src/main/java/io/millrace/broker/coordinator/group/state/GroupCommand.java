@@ -83,6 +83,14 @@ public sealed interface GroupCommand {
      */
     record FetchOffsets(String group, String memberId, long epoch) implements GroupCommand {}
 
+    /** Lists the transactions that have pending offsets. Returns {@link GroupReply.PendingListed}. */
+    record ListPending() implements GroupCommand {
+        @Override
+        public String group() {
+            return "";
+        }
+    }
+
     /** Lists the coordinator's groups. Returns {@link GroupReply.Listed}. */
     record ListGroups() implements GroupCommand {
         @Override

@@ -65,6 +65,10 @@ public sealed interface GroupReply {
 
     record OffsetEntry(PartitionKey partition, OffsetAndMetadata committed) {}
 
+    record PendingListed(List<PendingTransaction> transactions) implements GroupReply {}
+
+    record PendingTransaction(String group, long producerId, long transactionNumber) {}
+
     record Listed(List<Summary> groups) implements GroupReply {}
 
     /**

@@ -172,6 +172,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             return fetchOffsets(fetch);
         } else if (command instanceof GroupCommand.Leave leave) {
             return membership.leave(leave, decision);
+        } else if (command instanceof GroupCommand.ListPending) {
+            return new GroupReply.PendingListed(transactions.listPending());
         } else if (command instanceof GroupCommand.ListGroups) {
             return new GroupReply.Listed(
                     table.groups().values().stream().map(this::summary).toList());

@@ -29,6 +29,7 @@ final class TransactionalOffsets {
     /** A marker commits its offsets in one write, which must fit into a replication message. */
     private static final int PENDING_BYTES_PER_GROUP_MAX = 3 << 20;
 
+    private static final int LISTED_MAX = 2_000;
     private static final int RECORD_OVERHEAD_BYTES = 64;
 
     private record Producer(String group, long id) {}
@@ -134,6 +135,16 @@ final class TransactionalOffsets {
     private static void discard(PendingOffset pending, DecisionBuilder decision) {
         decision.emit(new CoordinatorRecord.PendingOffsetTombstone(
                 pending.group(), pending.producerId(), pending.partition()));
+    }
+
+    /** Returns the transactions that have pending offsets, as many as fit into a response. */
+    List<GroupReply.PendingTransaction> listPending() {
+        return table.transactions().stream()
+                .flatMap(group -> group.pending().stream())
+                .map(offset -> new GroupReply.PendingTransaction(offset.group(), offset.producerId(), offset.transactionNumber()))
+                .distinct()
+                .limit(LISTED_MAX)
+                .toList();
     }
 
     /** Returns the partitions that have pending offsets, in order. */

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.transaction.state;
 
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -49,6 +50,9 @@ public sealed interface TransactionCommand {
 
     /** Returns {@link TransactionReply.Listed}, with a page of the ids that are greater than {@code after}. */
     record ListIds(String after) implements TransactionCommand {}
+
+    /** Returns {@link TransactionReply.Checked}, but only after the coordinator has confirmed its leadership. */
+    record CheckParticipations(List<Participation> participations) implements TransactionCommand {}
 
     /** The result of a marker effect: these participants have committed the marker, or no longer exist. */
     record MarkerWritten(String id, long producerId, long transactionNumber, Participants participants)

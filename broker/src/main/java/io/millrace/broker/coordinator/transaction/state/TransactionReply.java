@@ -19,6 +19,9 @@ public sealed interface TransactionReply {
     /** @param more whether there is another page */
     record Listed(List<TransactionSummary> transactions, boolean more) implements TransactionReply {}
 
+    /** @param statuses in the order of the command's participations */
+    record Checked(List<Participation.Status> statuses) implements TransactionReply {}
+
     /** The command changed nothing, and must be sent again with a spare producer id. */
     record ProducerIdNeeded() implements TransactionReply {}
 

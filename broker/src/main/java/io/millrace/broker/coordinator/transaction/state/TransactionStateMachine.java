@@ -128,6 +128,9 @@ public final class TransactionStateMachine
             return confirmed(init.id(), isNew ? create(init) : withState(init.id(), state -> init(init, state)));
         } else if (command instanceof TransactionCommand.ForceAbort abort) {
             return confirmed(abort.id(), forceAbort(abort));
+        } else if (command instanceof TransactionCommand.CheckParticipations check) {
+            var reply = new TransactionReply.Checked(Participation.statusesOf(check.participations(), table));
+            return confirmed("orphan-check", reply); // a barrier needs a key, but changes no id
         } else if (command instanceof TransactionCommand.Describe describe) {
             return describe(describe.id());
         } else if (command instanceof TransactionCommand.ListIds list) {
