@@ -1,12 +1,10 @@
 package io.millrace.broker;
 
-import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
-import akka.actor.typed.javadsl.Behaviors;
-import java.time.Duration;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
@@ -19,6 +17,7 @@ import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.GroupLagCache;
 import io.millrace.broker.coordinator.transaction.MarkerWriter;
+import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
@@ -41,6 +40,7 @@ import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.protocol.Version;
 import java.time.Clock;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -182,9 +182,15 @@ final class RequestServices {
                 resources.metrics().requests());
     }
 
-    private void startOrphanCheck(PartitionGateway gateway, TransactionCoordinatorClient transactions, GroupCoordinatorClient groups) {
+    private void startOrphanCheck(
+            PartitionGateway gateway, TransactionCoordinatorClient transactions, GroupCoordinatorClient groups) {
         OrphanedTransactionResolver resolver = new OrphanedTransactionResolver(
-                core.ledPartitions(), this::isLedLocally, gateway, transactions, groups, shared.clocks()::latestMillis,
+                core.ledPartitions(),
+                this::isLedLocally,
+                gateway,
+                transactions,
+                groups,
+                shared.clocks()::latestMillis,
                 resources.metrics().transactions().orphanCounter());
         Duration interval = settings.transactions().orphanCheckInterval();
         context.spawn(

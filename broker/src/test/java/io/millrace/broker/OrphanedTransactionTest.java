@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
+import com.google.protobuf.ByteString;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
@@ -34,7 +35,6 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.Transaction;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
-import com.google.protobuf.ByteString;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -54,14 +54,22 @@ class OrphanedTransactionTest {
 
     @Test
     void orphansAreAbortedAndALiveTransactionIsNot(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.transactions.orphan-check-interval", "50ms"))) {
+        try (TestBroker broker =
+                TestBroker.start(directory, Map.of("millrace.transactions.orphan-check-interval", "50ms"))) {
             var admin = AdminServiceGrpc.newBlockingStub(broker.channel());
             var messages = MessageServiceGrpc.newBlockingStub(broker.channel());
             var groups = GroupServiceGrpc.newBlockingStub(broker.channel());
             var transactions = TransactionServiceGrpc.newBlockingStub(broker.channel());
-            Topic topic = admin.createTopic(CreateTopicRequest.newBuilder().setName(NAME).setPartitions(1).build()).getTopic();
+            Topic topic = admin.createTopic(CreateTopicRequest.newBuilder()
+                            .setName(NAME)
+                            .setPartitions(1)
+                            .build())
+                    .getTopic();
             Transaction live = transactions
-                    .beginTransaction(BeginTransactionRequest.newBuilder().setTransactionalId(NAME).setTimeoutMillis(600_000).build())
+                    .beginTransaction(BeginTransactionRequest.newBuilder()
+                            .setTransactionalId(NAME)
+                            .setTimeoutMillis(600_000)
+                            .build())
                     .getTransaction();
             messages.produce(ProduceRequest.newBuilder()
                     .setTopic(NAME)
@@ -76,20 +84,37 @@ class OrphanedTransactionTest {
                     .build());
 
             PartitionTarget partition = new PartitionTarget(NAME, topic.getId(), 0);
-            send(broker, partition, new PartitionRequest.Produce(Payload.wrap(batch(ORPHAN, 0, "orphan")), 1, Payload.EMPTY, 1));
-            sendOrphanedOffset(broker, admin.describeTopic(DescribeTopicRequest.newBuilder().setName(TopicName.GROUPS).build()).getTopic(), partition);
+            send(
+                    broker,
+                    partition,
+                    new PartitionRequest.Produce(Payload.wrap(batch(ORPHAN, 0, "orphan")), 1, Payload.EMPTY, 1));
+            sendOrphanedOffset(
+                    broker,
+                    admin.describeTopic(DescribeTopicRequest.newBuilder()
+                                    .setName(TopicName.GROUPS)
+                                    .build())
+                            .getTopic(),
+                    partition);
 
             // The live transaction is older, so every check that has found an orphan has seen it too.
             TestProbe.create(broker.broker().system()).awaitAssert(Duration.ofSeconds(60), () -> {
                 assertThat(broker.http("/metrics").body()).contains("millrace_transactions_orphaned_total 2.0");
                 return null;
             });
-            transactions.commitTransaction(EndTransactionRequest.newBuilder().setTransaction(live).build());
+            transactions.commitTransaction(
+                    EndTransactionRequest.newBuilder().setTransaction(live).build());
 
-            var fetched = messages.fetch(FetchRequest.newBuilder().setTopic(NAME).build());
-            assertThat(fetched.getRecordsList()).extracting(record -> record.getValue().toStringUtf8()).containsExactly("live");
+            var fetched =
+                    messages.fetch(FetchRequest.newBuilder().setTopic(NAME).build());
+            assertThat(fetched.getRecordsList())
+                    .extracting(record -> record.getValue().toStringUtf8())
+                    .containsExactly("live");
             assertThat(fetched.getLastStableOffset()).isEqualTo(4);
-            assertThat(groups.fetchOffsets(FetchOffsetsRequest.newBuilder().setGroup(NAME).setRequireStable(true).build()).getOffsetsList())
+            assertThat(groups.fetchOffsets(FetchOffsetsRequest.newBuilder()
+                                    .setGroup(NAME)
+                                    .setRequireStable(true)
+                                    .build())
+                            .getOffsetsList())
                     .extracting(offset -> offset.getOffset())
                     .containsExactly(1L);
         }
@@ -107,14 +132,21 @@ class OrphanedTransactionTest {
         Payload command = new CoordinatorJson<>(GroupCommand.class, GroupReply.class)
                 .encodeCommand(new GroupCommand.TransactionalCommit(commit, Optional.empty(), ORPHAN, 1));
         int index = KeyPartitioner.forKey(Bytes.utf8(NAME), groups.getPartitionsCount());
-        send(broker, new PartitionTarget(groups.getName(), groups.getId(), index), new PartitionRequest.Coordinate(command, 0, false, true));
+        send(
+                broker,
+                new PartitionTarget(groups.getName(), groups.getId(), index),
+                new PartitionRequest.Coordinate(command, 0, false, true));
     }
 
     private static void send(TestBroker broker, PartitionTarget target, PartitionRequest request) {
-        ActorRef<RequestRouter.Command> router =
-                ActorRefResolver.get(broker.broker().system()).resolveActorRef(broker.broker().system().address() + "/user/request-router-0");
-        PartitionGateway gateway =
-                new PartitionGateway(List.of(router), SharedState::monotonicMillis, () -> 1 << 20, () -> 1, RequestListener.NONE);
-        gateway.send(target, request, gateway.nowMillis() + 60_000).response().toCompletableFuture().join();
+        ActorRef<RequestRouter.Command> router = ActorRefResolver.get(
+                        broker.broker().system())
+                .resolveActorRef(broker.broker().system().address() + "/user/request-router-0");
+        PartitionGateway gateway = new PartitionGateway(
+                List.of(router), SharedState::monotonicMillis, () -> 1 << 20, () -> 1, RequestListener.NONE);
+        gateway.send(target, request, gateway.nowMillis() + 60_000)
+                .response()
+                .toCompletableFuture()
+                .join();
     }
 }

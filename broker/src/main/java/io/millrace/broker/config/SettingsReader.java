@@ -115,7 +115,8 @@ final class SettingsReader {
                         config.durationBetween("transactions.max-timeout", Duration.ofSeconds(1), Duration.ofHours(12)),
                         config.durationBetween(
                                 "transactions.id-expiration", Duration.ofMinutes(1), Duration.ofDays(3650)),
- config.durationBetween("transactions.orphan-check-interval", Duration.ofMillis(10), Duration.ofHours(1))),
+                        config.durationBetween(
+                                "transactions.orphan-check-interval", Duration.ofMillis(10), Duration.ofHours(1))),
                 leaderBalance(),
                 config.flag("follower-read"),
                 config.intBetween("metrics.topics-max", 0, 100_000),

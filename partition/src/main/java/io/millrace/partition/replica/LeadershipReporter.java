@@ -31,7 +31,10 @@ final class LeadershipReporter {
     }
 
     void reportTransactions() {
-        load.setTransactions(state.openTransactions(), state.lastStableOffset(), state.offsets().highWatermark());
+        load.setTransactions(
+                state.openTransactions(),
+                state.lastStableOffset(),
+                state.offsets().highWatermark());
     }
 
     void publishLoad() {

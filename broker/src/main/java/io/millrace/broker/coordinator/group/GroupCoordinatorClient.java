@@ -149,13 +149,15 @@ public final class GroupCoordinatorClient {
      *
      * @param selected selects the partitions of {@code __groups} to query
      */
-    public CompletionStage<List<GroupReply.PendingTransaction>> pendingTransactions(Predicate<PartitionKey> selected, long deadlineMillis) {
+    public CompletionStage<List<GroupReply.PendingTransaction>> pendingTransactions(
+            Predicate<PartitionKey> selected, long deadlineMillis) {
         CompletionStage<List<GroupReply.PendingTransaction>> all = CompletableFuture.completedFuture(new ArrayList<>());
         TopicMetadata topic = coordinators.topic().orElse(null);
         for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
             if (selected.test(new PartitionKey(topic.id(), i))) {
                 var listed = send(topic, i, new GroupCommand.ListPending(), 0, deadlineMillis)
-                        .thenApply(reply -> unwrapReply(reply, GroupReply.PendingListed.class).transactions())
+                        .thenApply(reply -> unwrapReply(reply, GroupReply.PendingListed.class)
+                                .transactions())
                         .exceptionally(thrown -> List.of());
                 all = all.thenCombine(listed, (list, more) -> {
                     list.addAll(more);

@@ -120,32 +120,40 @@ public final class OrphanedTransactionResolver {
     private CompletionStage<List<Suspect>> suspectsIn(PartitionTarget target, long deadline) {
         return gateway.send(target, new PartitionRequest.DescribeProducers(), deadline)
                 .response()
-                .thenApply(reply -> ((PartitionReply.Producers) reply).producers().stream()
-                        .filter(producer -> producer.openFirstOffset() >= 0)
-                        .map(producer -> new OpenTransaction(
-                                producer.producerId(), producer.epoch(), producer.openFirstOffset(), producer.openLastOffset()))
-                        .map(open -> new Suspect(
-                                new Participation(
-                                        new ProducerIdentity(open.producerId(), open.epoch()),
-                                        Participants.ofPartition(target.key())),
-                                (commit, until) -> end(target, open, commit, until)))
-                        .toList());
+                .thenApply(reply -> ((PartitionReply.Producers) reply)
+                        .producers().stream()
+                                .filter(producer -> producer.openFirstOffset() >= 0)
+                                .map(producer -> new OpenTransaction(
+                                        producer.producerId(),
+                                        producer.epoch(),
+                                        producer.openFirstOffset(),
+                                        producer.openLastOffset()))
+                                .map(open -> new Suspect(
+                                        new Participation(
+                                                new ProducerIdentity(open.producerId(), open.epoch()),
+                                                Participants.ofPartition(target.key())),
+                                        (commit, until) -> end(target, open, commit, until)))
+                                .toList());
     }
 
     private CompletionStage<?> end(PartitionTarget target, OpenTransaction open, boolean commit, long deadline) {
-        return gateway.send(target, new PartitionRequest.ResolveTransaction(open, commit, wallMillis.getAsLong()), deadline)
+        return gateway.send(
+                        target, new PartitionRequest.ResolveTransaction(open, commit, wallMillis.getAsLong()), deadline)
                 .response()
                 .thenRun(() -> report(commit, open.producerId(), target + " from offset " + open.firstOffset()));
     }
 
     private CompletionStage<List<Suspect>> suspectsInGroups(long deadline) {
         return groups.pendingTransactions(isLedLocally, deadline).thenApply(pending -> {
-            List<PendingTransaction> stalled = pending.stream().filter(previousPending::contains).toList();
+            List<PendingTransaction> stalled =
+                    pending.stream().filter(previousPending::contains).toList();
             previousPending = new HashSet<>(pending);
             // A group does not know the epoch, so its orphans are always aborted.
             return sample(stalled).stream()
                     .map(each -> new Suspect(
-                            new Participation(new ProducerIdentity(each.producerId(), (short) -1), Participants.ofGroup(each.group())),
+                            new Participation(
+                                    new ProducerIdentity(each.producerId(), (short) -1),
+                                    Participants.ofGroup(each.group())),
                             (commit, until) -> abort(each, until)))
                     .toList();
         });
@@ -157,8 +165,14 @@ public final class OrphanedTransactionResolver {
         return groups.pendingTransactions(key -> key.partition() == coordinator, deadline)
                 .thenCompose(pending -> !pending.contains(orphan)
                         ? CompletableFuture.<Void>completedFuture(null)
-                        : groups.endTransaction(orphan.group(), orphan.producerId(), orphan.transactionNumber(), false, deadline)
-                                .thenRun(() -> report(false, orphan.producerId(), "group " + ClientText.escape(orphan.group()))));
+                        : groups.endTransaction(
+                                        orphan.group(),
+                                        orphan.producerId(),
+                                        orphan.transactionNumber(),
+                                        false,
+                                        deadline)
+                                .thenRun(() -> report(
+                                        false, orphan.producerId(), "group " + ClientText.escape(orphan.group()))));
     }
 
     private CompletionStage<Void> resolve(List<Suspect> suspects, long deadline) {
@@ -172,7 +186,10 @@ public final class OrphanedTransactionResolver {
                     for (int i = 0; i < suspects.size(); i++) {
                         if (statuses.get(i) != Participation.Status.IN_PROGRESS) {
                             boolean commit = statuses.get(i) == Participation.Status.COMMITTED;
-                            ended.add(suspects.get(i).resolve().apply(commit, deadline).toCompletableFuture());
+                            ended.add(suspects.get(i)
+                                    .resolve()
+                                    .apply(commit, deadline)
+                                    .toCompletableFuture());
                         }
                     }
                     return CompletableFuture.allOf(ended.toArray(CompletableFuture<?>[]::new));

@@ -1,13 +1,12 @@
 package io.millrace.broker.coordinator.transaction;
 
-import io.millrace.broker.coordinator.transaction.state.Participation;
-import java.util.stream.IntStream;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.broker.coordinator.runtime.CoordinatorJson;
 import io.millrace.broker.coordinator.transaction.state.Participants;
+import io.millrace.broker.coordinator.transaction.state.Participation;
 import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.broker.coordinator.transaction.state.TransactionCommand;
 import io.millrace.broker.coordinator.transaction.state.TransactionReply;
@@ -27,6 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /**
  * A client that routes requests to the transaction coordinators on any broker. Thread-safe.

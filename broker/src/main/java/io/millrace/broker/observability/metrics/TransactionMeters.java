@@ -43,7 +43,7 @@ public final class TransactionMeters {
     public Runnable orphanCounter() {
         return Counter.builder("millrace.transactions.orphaned")
                 .description("Open transactions that this broker ended in a partition or group because no "
- + "coordinator had them in progress.")
+                        + "coordinator had them in progress.")
                 .register(registry)::increment;
     }
 

@@ -141,7 +141,8 @@ final class TransactionalOffsets {
     List<GroupReply.PendingTransaction> listPending() {
         return table.transactions().stream()
                 .flatMap(group -> group.pending().stream())
-                .map(offset -> new GroupReply.PendingTransaction(offset.group(), offset.producerId(), offset.transactionNumber()))
+                .map(offset -> new GroupReply.PendingTransaction(
+                        offset.group(), offset.producerId(), offset.transactionNumber()))
                 .distinct()
                 .limit(LISTED_MAX)
                 .toList();

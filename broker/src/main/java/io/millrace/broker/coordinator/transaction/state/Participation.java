@@ -28,7 +28,9 @@ public record Participation(ProducerIdentity producer, Participants participants
         for (TransactionMetadata state : table.all().values()) {
             damaged |= state.damaged();
             if (state.status().isInProgress()) {
-                inProgress.put(state.transaction().producer().producerId(), state.transaction().participants());
+                inProgress.put(
+                        state.transaction().producer().producerId(),
+                        state.transaction().participants());
             }
             state.lastEnded()
                     .filter(ended -> ended.bumpedEpoch() && ended.outcome() == TransactionOutcome.COMMITTED)

@@ -17,27 +17,33 @@ class ParticipationTest {
     @Test
     void participantIsInProgressUntilTheMarkersAreCommitted() {
         assertThat(status(OPEN, PRODUCER, PARTITION)).isEqualTo(Status.IN_PROGRESS);
-        assertThat(status(OPEN.ended(TransactionOutcome.COMMITTED, true), PRODUCER, PARTITION)).isEqualTo(Status.IN_PROGRESS);
+        assertThat(status(OPEN.ended(TransactionOutcome.COMMITTED, true), PRODUCER, PARTITION))
+                .isEqualTo(Status.IN_PROGRESS);
         assertThat(status(OPEN, PRODUCER, Participants.ofGroup("other"))).isEqualTo(Status.UNKNOWN);
     }
 
     @Test
     void orphanIsCommittedOnlyIfItsEpochIdentifiesACommittedTransaction() {
-        TransactionMetadata committed = OPEN.ended(TransactionOutcome.COMMITTED, true).completed();
+        TransactionMetadata committed =
+                OPEN.ended(TransactionOutcome.COMMITTED, true).completed();
         assertThat(status(committed, PRODUCER, PARTITION)).isEqualTo(Status.COMMITTED);
         assertThat(status(committed, PRODUCER.bumped(), PARTITION)).isEqualTo(Status.UNKNOWN);
-        assertThat(status(OPEN.ended(TransactionOutcome.COMMITTED, false).completed(), PRODUCER, PARTITION)).isEqualTo(Status.UNKNOWN);
-        assertThat(status(OPEN.ended(TransactionOutcome.ABORTED_BY_CLIENT, true).completed(), PRODUCER, PARTITION)).isEqualTo(Status.UNKNOWN);
+        assertThat(status(OPEN.ended(TransactionOutcome.COMMITTED, false).completed(), PRODUCER, PARTITION))
+                .isEqualTo(Status.UNKNOWN);
+        assertThat(status(OPEN.ended(TransactionOutcome.ABORTED_BY_CLIENT, true).completed(), PRODUCER, PARTITION))
+                .isEqualTo(Status.UNKNOWN);
     }
 
     @Test
     void damagedStateMayOwnAnyProducer() {
-        assertThat(status(OPEN.asDamaged(), new ProducerIdentity(8, (short) 0), PARTITION)).isEqualTo(Status.IN_PROGRESS);
+        assertThat(status(OPEN.asDamaged(), new ProducerIdentity(8, (short) 0), PARTITION))
+                .isEqualTo(Status.IN_PROGRESS);
     }
 
     private static Status status(TransactionMetadata state, ProducerIdentity producer, Participants participants) {
         TransactionTable table = new TransactionTable();
         table.apply(new TransactionRecord.Snapshot("id", state));
-        return Participation.statusesOf(List.of(new Participation(producer, participants)), table).get(0);
+        return Participation.statusesOf(List.of(new Participation(producer, participants)), table)
+                .get(0);
     }
 }
