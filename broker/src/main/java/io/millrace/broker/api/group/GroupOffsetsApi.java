@@ -187,7 +187,7 @@ public final class GroupOffsetsApi {
         Resolved resolved = resolve(partitions.orElse(List.of()), Operation.DESCRIBE, context);
         return groups.ask(
                         group,
-                        new GroupCommand.FetchOffsets(group, memberId, memberEpoch),
+                        new GroupCommand.FetchOffsets(group, memberId, memberEpoch, requireStable),
                         GroupReply.Offsets.class,
                         timeouts.timeoutMillis(context))
                 .thenApply(offsets -> requireKnownTopics(offsets, metadataIndex))

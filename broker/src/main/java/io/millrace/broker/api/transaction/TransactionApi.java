@@ -225,7 +225,7 @@ public final class TransactionApi {
 
     private CompletionStage<Long> add(
             TransactionalProducer producer, Participants participants, RequestContext context) {
-        return coordinators.add(producer.transactionalId(), producer.identity(), participants, deadline(context));
+        return coordinators.addInSharedEpoch(producer.transactionalId(), producer.identity(), participants, deadline(context));
     }
 
     /**

@@ -227,7 +227,9 @@ public final class GroupCoordinatorClient {
                 || command instanceof GroupCommand.Classic
                 || command instanceof GroupCommand.KafkaCommit
                 || command instanceof GroupCommand.TransactionalCommit
-                || command instanceof GroupCommand.EndTransaction;
+                || command instanceof GroupCommand.EndTransaction
+                // This broker may not have heard of the topic yet.
+                || (command instanceof GroupCommand.FetchOffsets fetch && fetch.requireStable());
         return createsGroup
                 ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)
                 : CompletableFuture.completedFuture(coordinators.topic());

@@ -70,6 +70,8 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                     .setTransactionNumber(marker.transactionNumber()));
         } else if (record instanceof CoordinatorRecord.MarkerTombstone removed) {
             stored.setTransactionMarkerTombstone(removed.producerId());
+        } else if (record instanceof CoordinatorRecord.Barrier) {
+            stored.setBarrier(StoredMarker.getDefaultInstance());
         } else {
             throw new IllegalStateException("unexpected record: " + record);
         }
@@ -109,6 +111,7 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                         stored.getTransactionMarker().getTransactionNumber()));
             case TRANSACTION_MARKER_TOMBSTONE ->
                 Optional.of(new CoordinatorRecord.MarkerTombstone(group, stored.getTransactionMarkerTombstone()));
+            case BARRIER -> Optional.of(new CoordinatorRecord.Barrier(group));
             case TYPE_NOT_SET -> {
                 // A later type is a field with a new number. A known number with another wire type is malformed.
                 var unknown = stored.getUnknownFields().asMap().keySet();

@@ -91,11 +91,17 @@ public final class TransactionCoordinatorClient {
      */
     public CompletionStage<Long> add(
             String id, ProducerIdentity producer, Participants participants, long deadlineMillis) {
-        return send(
-                        id,
-                        new TransactionCommand.Add(id, producer, participants),
-                        CommandKind.IDEMPOTENT_WRITE,
-                        deadlineMillis)
+        return add(new TransactionCommand.Add(id, producer, participants), deadlineMillis);
+    }
+
+    /** Like {@link #add}, for a producer that uses one epoch for several transactions (before KIP-890). */
+    public CompletionStage<Long> addInSharedEpoch(
+            String id, ProducerIdentity producer, Participants participants, long deadlineMillis) {
+        return add(new TransactionCommand.Add(id, producer, participants, true), deadlineMillis);
+    }
+
+    private CompletionStage<Long> add(TransactionCommand.Add add, long deadlineMillis) {
+        return send(add.id(), add, CommandKind.IDEMPOTENT_WRITE, deadlineMillis)
                 .thenApply(reply -> ((TransactionReply.Added) reply).transactionNumber());
     }
 

@@ -57,6 +57,7 @@ class GroupRecordCodecTest {
         assertFormat(new CoordinatorRecord.PendingOffsetTombstone("g", 9, PARTITION), "520a 0809 1a06 0a0408071001");
         assertFormat(new CoordinatorRecord.MarkerRecord("g", 9, 3), "5a04 0809 1003");
         assertFormat(new CoordinatorRecord.MarkerTombstone("g", 0), "6000");
+        assertFormat(new CoordinatorRecord.Barrier("g"), "6a00");
     }
 
     @Test

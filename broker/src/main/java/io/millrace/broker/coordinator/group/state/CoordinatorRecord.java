@@ -36,6 +36,9 @@ public sealed interface CoordinatorRecord {
 
     record OffsetTombstone(String group, PartitionKey partition) implements CoordinatorRecord {}
 
+    /** A record without effect. Its commit proves that the coordinator was not deposed when it wrote the record. */
+    record Barrier(String group) implements CoordinatorRecord {}
+
     /** A record about the transactions of one producer in a group. */
     sealed interface Transactional extends CoordinatorRecord {
         long producerId();

@@ -80,8 +80,14 @@ public sealed interface GroupCommand {
      * Fetches the committed offsets. Returns {@link GroupReply.Offsets} or an error.
      *
      * @param memberId empty if the caller is not a member
+     * @param requireStable whether the reply waits for a write, so that a deposed coordinator cannot return the offsets
+     *     from before a transaction
      */
-    record FetchOffsets(String group, String memberId, long epoch) implements GroupCommand {}
+    record FetchOffsets(String group, String memberId, long epoch, boolean requireStable) implements GroupCommand {
+        public FetchOffsets(String group, String memberId, long epoch) {
+            this(group, memberId, epoch, false);
+        }
+    }
 
     /** Lists the transactions that have pending offsets. Returns {@link GroupReply.PendingListed}. */
     record ListPending() implements GroupCommand {

@@ -169,6 +169,9 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         } else if (command instanceof GroupCommand.TransactionalCommit commit) {
             return commits.commit(commit, decision);
         } else if (command instanceof GroupCommand.FetchOffsets fetch) {
+            if (fetch.requireStable()) {
+                decision.emit(new CoordinatorRecord.Barrier(fetch.group()));
+            }
             return fetchOffsets(fetch);
         } else if (command instanceof GroupCommand.Leave leave) {
             return membership.leave(leave, decision);

@@ -31,7 +31,7 @@ public final class GroupTable {
         } else if (record instanceof CoordinatorRecord.MemberTombstone
                 || record instanceof CoordinatorRecord.OffsetTombstone) {
             group(record.group()).ifPresent(known -> known.apply(record));
-        } else {
+        } else if (!(record instanceof CoordinatorRecord.Barrier)) {
             groups.computeIfAbsent(record.group(), ConsumerGroup::new).apply(record);
         }
     }

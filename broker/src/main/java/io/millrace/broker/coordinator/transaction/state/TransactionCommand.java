@@ -21,8 +21,17 @@ public sealed interface TransactionCommand {
     record Init(String id, int timeoutMillis, Optional<ProducerIdentity> previous, long spareProducerId)
             implements TransactionCommand {}
 
-    /** Adds participants, and opens a transaction if necessary. Returns {@link TransactionReply.Added}. */
-    record Add(String id, ProducerIdentity producer, Participants participants) implements TransactionCommand {}
+    /**
+     * Adds participants, and opens a transaction if necessary. Returns {@link TransactionReply.Added}.
+     *
+     * @param sharesEpoch whether the producer may have used its epoch for an earlier transaction (before KIP-890). A
+     *     deposed coordinator may think that one is still open, and its number would let new writes join it.
+     */
+    record Add(String id, ProducerIdentity producer, Participants participants, boolean sharesEpoch) implements TransactionCommand {
+        public Add(String id, ProducerIdentity producer, Participants participants) {
+            this(id, producer, participants, false);
+        }
+    }
 
     /** Checks that the open transaction has the participants. Returns {@link TransactionReply.Added}. */
     record Verify(String id, ProducerIdentity producer, Participants participants) implements TransactionCommand {}

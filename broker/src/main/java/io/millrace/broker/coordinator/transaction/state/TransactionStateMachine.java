@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * rejects the numbers up to its last marker therefore holds no write that a marker will not end.
  *
  * <p>A deposed coordinator must not report an outcome or fence a producer from its stale state. Such a reply always
- * follows a record, if necessary a {@link TransactionRecord.Barrier}. A stale transaction number is harmless.
+ * follows a record, if necessary a {@link TransactionRecord.Barrier}. So does the reply to an add that shares
+ * its epoch with earlier transactions. After that, a stale number is harmless, because its markers are committed.
  *
  * <p>Not thread-safe, except for {@link #load}.
  */
@@ -115,7 +116,8 @@ public final class TransactionStateMachine
 
     private TransactionReply dispatch(TransactionCommand command) {
         if (command instanceof TransactionCommand.Add add) {
-            return confirmedIfRejected(add.id(), withState(add.id(), state -> add(add, state)));
+            TransactionReply reply = withState(add.id(), state -> add(add, state));
+            return add.sharesEpoch() && deferral.isEmpty() ? confirmed(add.id(), reply) : confirmedIfRejected(add.id(), reply);
         } else if (command instanceof TransactionCommand.MarkerWritten written) {
             onMarkerWritten(written);
             return new TransactionReply.Acknowledged();
