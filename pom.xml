@@ -88,6 +88,7 @@
     <sim.cluster.seeds>10</sim.cluster.seeds>
     <sim.groups.seeds>40</sim.groups.seeds>
     <sim.groups.raft.seeds>8</sim.groups.raft.seeds>
+    <sim.transactions.seeds>40</sim.transactions.seeds>
   </properties>
 
   <dependencyManagement>
@@ -699,6 +700,7 @@
             <sim.cluster.seeds>${sim.cluster.seeds}</sim.cluster.seeds>
             <sim.groups.seeds>${sim.groups.seeds}</sim.groups.seeds>
             <sim.groups.raft.seeds>${sim.groups.raft.seeds}</sim.groups.raft.seeds>
+            <sim.transactions.seeds>${sim.transactions.seeds}</sim.transactions.seeds>
           </systemPropertyVariables>
           <forkCount>${test.processes}</forkCount>
           <trimStackTrace>false</trimStackTrace>
@@ -725,6 +727,7 @@
         <sim.cluster.seeds>50</sim.cluster.seeds>
         <sim.groups.seeds>100</sim.groups.seeds>
         <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
+        <sim.transactions.seeds>100</sim.transactions.seeds>
       </properties>
     </profile>
     <profile>
@@ -736,6 +739,7 @@
         <sim.cluster.seeds>100</sim.cluster.seeds>
         <sim.groups.seeds>200</sim.groups.seeds>
         <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
+        <sim.transactions.seeds>2000</sim.transactions.seeds>
       </properties>
     </profile>
     <profile>

@@ -271,7 +271,10 @@ public final class GroupApi {
         return groups.ask(
                         request.getGroup(),
                         new GroupCommand.FetchOffsets(
-                                request.getGroup(), request.getMemberId(), request.getMemberEpoch(), request.getRequireStable()),
+                                request.getGroup(),
+                                request.getMemberId(),
+                                request.getMemberEpoch(),
+                                request.getRequireStable()),
                         GroupReply.Offsets.class,
                         timeout(context))
                 .thenApply(offsets -> {

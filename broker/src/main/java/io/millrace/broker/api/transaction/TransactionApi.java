@@ -225,7 +225,8 @@ public final class TransactionApi {
 
     private CompletionStage<Long> add(
             TransactionalProducer producer, Participants participants, RequestContext context) {
-        return coordinators.addInSharedEpoch(producer.transactionalId(), producer.identity(), participants, deadline(context));
+        return coordinators.addInSharedEpoch(
+                producer.transactionalId(), producer.identity(), participants, deadline(context));
     }
 
     /**

@@ -27,7 +27,8 @@ public sealed interface TransactionCommand {
      * @param sharesEpoch whether the producer may have used its epoch for an earlier transaction (before KIP-890). A
      *     deposed coordinator may think that one is still open, and its number would let new writes join it.
      */
-    record Add(String id, ProducerIdentity producer, Participants participants, boolean sharesEpoch) implements TransactionCommand {
+    record Add(String id, ProducerIdentity producer, Participants participants, boolean sharesEpoch)
+            implements TransactionCommand {
         public Add(String id, ProducerIdentity producer, Participants participants) {
             this(id, producer, participants, false);
         }

@@ -117,7 +117,9 @@ public final class TransactionStateMachine
     private TransactionReply dispatch(TransactionCommand command) {
         if (command instanceof TransactionCommand.Add add) {
             TransactionReply reply = withState(add.id(), state -> add(add, state));
-            return add.sharesEpoch() && deferral.isEmpty() ? confirmed(add.id(), reply) : confirmedIfRejected(add.id(), reply);
+            return add.sharesEpoch() && deferral.isEmpty()
+                    ? confirmed(add.id(), reply)
+                    : confirmedIfRejected(add.id(), reply);
         } else if (command instanceof TransactionCommand.MarkerWritten written) {
             onMarkerWritten(written);
             return new TransactionReply.Acknowledged();
