@@ -10,11 +10,14 @@ import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.CaughtUpView;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
+import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Attempt;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Await;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Command;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Crash;
+import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Finish;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Get;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Put;
+import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Start;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Value;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.raft.model.Payload;
@@ -29,9 +32,11 @@ import io.millrace.protocol.record.RecordBatches;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -58,6 +63,7 @@ class CoordinatorActorTest {
     @AfterEach
     void stopCoordinator() {
         KIT.stop(coordinator);
+        TYPE.attempts.clear();
     }
 
     @AfterAll
@@ -331,6 +337,81 @@ class CoordinatorActorTest {
         expectResponse(send(new Get("b")), "damaged");
         expectResponse(send(new Get("c")), "4");
         assertThat(unreadable).containsExactly(Unreadable.UNKNOWN_TYPE, Unreadable.MALFORMED, Unreadable.MALFORMED);
+    }
+
+    private Attempt expectAttempt(String key) throws InterruptedException {
+        Attempt attempt = Objects.requireNonNull(TYPE.attempts.poll(30, TimeUnit.SECONDS), "no attempt was made");
+        assertThat(attempt.effect()).isEqualTo(new Finish(key));
+        return attempt;
+    }
+
+    private static Optional<Command> done(String key) {
+        return Optional.of(new Put(List.of(new KeyValueCoordinator.Pair(key, "done"))));
+    }
+
+    @Test
+    void effectStartsAfterTheCommitAndIsRetriedUntilItsResultIsHandled() throws InterruptedException {
+        start();
+        long request = send(new Start("a"));
+        ProduceInTerm write = expectWrite();
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+
+        commit(write);
+        expectResponse(request, "");
+        Attempt first = expectAttempt("a");
+        expectIdle();
+        first.result().completeExceptionally(new IllegalStateException("a planted failure"));
+        advance(99);
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+        advance(1);
+        expectAttempt("a").result().complete(done("a"));
+        commit(expectWrite());
+        expectResponse(send(new Get("a")), "done");
+        advance(100);
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+    }
+
+    @Test
+    void loadingRepeatsOnlyCommittedEffectsAndIgnoresEarlierAttempts() throws InterruptedException {
+        start();
+        long committed = send(new Start("a"));
+        commit(expectWrite());
+        expectResponse(committed, "");
+        Attempt stale = expectAttempt("a");
+        long rejected = send(new Start("b"));
+        PartitionCommand.Produce write = expectWrite().produce();
+        write.replyTo().tell(new PartitionReply.DiskFull(write.requestId()));
+        client.expectMessage(new PartitionReply.DiskFull(rejected));
+        advance(100);
+        serveLog();
+
+        Attempt repeated = expectAttempt("a");
+        stale.result().complete(done("a"));
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+        repeated.result().complete(done("a"));
+        commit(expectWrite());
+        expectResponse(send(new Get("a")), "done");
+    }
+
+    @Test
+    void attemptsInFlightAreLimited() throws InterruptedException {
+        List<CoordinatorLog.Entry> entries = new ArrayList<>();
+        for (int i = 0; i <= EffectQueue.IN_FLIGHT_MAX; i++) {
+            entries.add(CoordinatorLog.Entry.of(TYPE, new KeyValueCoordinator.Pair("k" + (10_000 + i), "pending")));
+        }
+        append(CoordinatorLog.encode(entries, 0), entries.size());
+        start();
+        Attempt first = expectAttempt("k10000");
+        expectIdle();
+        assertThat(TYPE.attempts).hasSize(EffectQueue.IN_FLIGHT_MAX - 1);
+
+        TYPE.attempts.clear();
+        first.result().complete(Optional.empty());
+        expectAttempt("k" + (10_000 + EffectQueue.IN_FLIGHT_MAX));
     }
 
     @Test

@@ -10,6 +10,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.LinkedBlockingQueue;
 
 /** A minimal coordinator for tests of the runtime: a map of strings. A stored value starts with an equals sign. */
 final class KeyValueCoordinator
@@ -29,11 +33,28 @@ final class KeyValueCoordinator
     /** Clears the state, and then throws. */
     record Crash() implements Command {}
 
+    /** Stores {@code pending}. The key has an effect, also after loading, until its value changes. */
+    record Start(String key) implements Command {}
+
+    record Finish(String key) implements Effect {}
+
+    /** An attempt at an effect, which the test completes. */
+    record Attempt(Effect effect, CompletableFuture<Optional<Command>> result) {}
+
     sealed interface Reply {}
 
     record Value(String value) implements Reply {}
 
     private final CoordinatorJson<Command, Reply> messages = new CoordinatorJson<>(Command.class, Reply.class);
+
+    final BlockingQueue<Attempt> attempts = new LinkedBlockingQueue<>();
+
+    @Override
+    public CompletionStage<Optional<Command>> perform(Effect effect) {
+        Attempt attempt = new Attempt(effect, new CompletableFuture<>());
+        attempts.add(attempt);
+        return attempt.result();
+    }
 
     @Override
     public String topic() {
@@ -88,6 +109,7 @@ final class KeyValueCoordinator
     private static final class Values
             implements Loader<Command, Pair, Reply>, CoordinatorStateMachine<Command, Pair, Reply> {
         private final TreeMap<String, String> values = new TreeMap<>();
+        private boolean resumed;
 
         @Override
         public void replay(Pair record) {
@@ -107,6 +129,13 @@ final class KeyValueCoordinator
                         .map(pair -> new StateChange.Completion<Reply>(pair.key(), new Value(pair.value())))
                         .toList();
                 return new Decision<>(new StateChange<>(put.pairs(), completions), new Value(""), Optional.empty());
+            } else if (command instanceof Start start) {
+                Pair pending = new Pair(start.key(), "pending");
+                replay(pending);
+                return new Decision<>(
+                        new StateChange<>(List.of(pending), List.of(), List.of(new Finish(start.key()))),
+                        new Value(""),
+                        Optional.empty());
             } else if (command instanceof Get get) {
                 return new Decision<>(
                         StateChange.none(), new Value(values.getOrDefault(get.key(), "")), Optional.empty());
@@ -122,7 +151,12 @@ final class KeyValueCoordinator
 
         @Override
         public StateChange<Pair, Reply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
-            return StateChange.none();
+            List<Effect> unfinished = values.keySet().stream()
+                    .filter(key -> !resumed && "pending".equals(values.get(key)))
+                    .<Effect>map(Finish::new)
+                    .toList();
+            resumed = true;
+            return new StateChange<>(List.of(), List.of(), unfinished);
         }
 
         @Override

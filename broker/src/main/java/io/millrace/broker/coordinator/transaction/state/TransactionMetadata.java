@@ -122,4 +122,16 @@ public record TransactionMetadata(
         return with(
                 transaction.finished(commit ? TransactionStatus.COMPLETE_COMMIT : TransactionStatus.COMPLETE_ABORT));
     }
+
+    /**
+     * Replaces damaged state. The lost records may have used epochs and numbers or decided an outcome, so the id gets a
+     * new producer id and reports no outcome. The known participants still get their markers.
+     */
+    TransactionMetadata reset(long producerId) {
+        TransactionMetadata fresh = initial(new ProducerIdentity(producerId, (short) 0), timeoutMillis);
+        if (status() == TransactionStatus.ONGOING) {
+            return fresh.with(transaction.prepared(false, transaction.producer().bumped()));
+        }
+        return status().isCompleting() ? fresh.with(transaction) : fresh;
+    }
 }

@@ -1,5 +1,10 @@
 package io.millrace.broker.coordinator.transaction.state;
 
+import static io.millrace.broker.coordinator.transaction.state.Rejections.invalid;
+import static io.millrace.broker.coordinator.transaction.state.Rejections.rejectEnded;
+import static io.millrace.broker.coordinator.transaction.state.Rejections.rejectStaleWrite;
+import static io.millrace.broker.coordinator.transaction.state.Rejections.rejected;
+
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
@@ -21,7 +26,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The two-phase commit for the transactional ids of one partition (KIP-98, KIP-360, KIP-890).
@@ -200,7 +204,7 @@ public final class TransactionStateMachine
             return rejected(new ApiError.TransactionFenced(id));
         }
         ProducerIdentity next =
-                usable(isRepeated ? state.producer() : state.producer().bumped(), init.spareProducerId());
+                (isRepeated ? state.producer() : state.producer().bumped()).usableWith(init.spareProducerId());
         if (next == null) {
             return new TransactionReply.ProducerIdNeeded();
         }
@@ -216,19 +220,6 @@ public final class TransactionStateMachine
         store(id, after.withProducer(next, previous, init.timeoutMillis()));
         TransactionReply reply = new TransactionReply.Initialized(next);
         return unmarked.containsKey(id) ? retryLater(id, () -> reply) : reply;
-    }
-
-    /** Returns the identity, or a new producer id if its epochs are exhausted, or null if that takes a spare id. */
-    private static @Nullable ProducerIdentity usable(ProducerIdentity identity, long spareProducerId) {
-        if (identity.isUsable()) {
-            return identity;
-        }
-        return isSpare(spareProducerId, identity) ? new ProducerIdentity(spareProducerId, (short) 0) : null;
-    }
-
-    /** A duplicate of a command carries the id that the original has used. */
-    private static boolean isSpare(long producerId, ProducerIdentity current) {
-        return producerId != TransactionCommand.NO_SPARE && producerId != current.producerId();
     }
 
     // Open transactions.
@@ -270,27 +261,6 @@ public final class TransactionStateMachine
         return new TransactionReply.Added(state.transaction().number());
     }
 
-    private static TransactionReply rejectStaleWrite(String id, ProducerIdentity producer, TransactionMetadata state) {
-        Optional<TransactionOutcome> outcome = state.outcomeOf(producer);
-        return outcome.isPresent() && state.isOwnedBy(producer)
-                ? rejectEnded(id, outcome.get())
-                : rejected(new ApiError.TransactionFenced(id));
-    }
-
-    private static TransactionReply rejectEnded(String id, TransactionOutcome outcome) {
-        return rejected(
-                switch (outcome) {
-                    case COMMITTED -> new ApiError.InvalidTransactionState(id, "the transaction is already committed");
-                    case ABORTED_BY_CLIENT ->
-                        new ApiError.TransactionAborted(id, ApiError.TransactionAborted.Cause.CLIENT);
-                    case ABORTED_BY_TIMEOUT ->
-                        new ApiError.TransactionAborted(id, ApiError.TransactionAborted.Cause.TIMEOUT);
-                    case ABORTED_BY_OPERATOR ->
-                        new ApiError.TransactionAborted(id, ApiError.TransactionAborted.Cause.OPERATOR);
-                    case ABORTED_BY_FENCING -> new ApiError.TransactionFenced(id);
-                });
-    }
-
     // Ending transactions.
 
     private TransactionReply end(TransactionCommand.End end, TransactionMetadata state) {
@@ -308,8 +278,10 @@ public final class TransactionStateMachine
         }
         Optional<ProducerIdentity> next = Optional.empty();
         if (state.isOwnedBy(end.producer())) {
-            ProducerIdentity identity = usable(
-                    isNew && end.bumpEpoch() ? state.producer().bumped() : state.producer(), end.spareProducerId());
+            ProducerIdentity identity = (isNew && end.bumpEpoch()
+                            ? state.producer().bumped()
+                            : state.producer())
+                    .usableWith(end.spareProducerId());
             if (identity == null) {
                 return new TransactionReply.ProducerIdNeeded();
             } else if (isNew || !identity.equals(state.producer())) {
@@ -333,10 +305,10 @@ public final class TransactionStateMachine
         if (state == null) {
             return rejected(new ApiError.UnknownTransactionalId(id));
         } else if (state.damaged()) {
-            if (!isSpare(abort.spareProducerId(), state.producer())) {
+            if (!state.producer().canMoveTo(abort.spareProducerId())) {
                 return new TransactionReply.ProducerIdNeeded();
             }
-            store(id, reset(state, abort.spareProducerId()));
+            store(id, state.reset(abort.spareProducerId()));
         } else if (state.status() == TransactionStatus.ONGOING) {
             store(id, decide(state, TransactionOutcome.ABORTED_BY_OPERATOR, true));
         } else {
@@ -347,20 +319,6 @@ public final class TransactionStateMachine
             deferral = delayed.add(id, false, nowMillis, () -> describe(id));
         }
         return reply;
-    }
-
-    /**
-     * Replaces damaged state. The lost records may have used epochs and numbers or decided an outcome, so the id gets a
-     * new producer id and reports no outcome. The known participants still get their markers.
-     */
-    private static TransactionMetadata reset(TransactionMetadata state, long producerId) {
-        Transaction known = state.transaction();
-        TransactionMetadata fresh =
-                TransactionMetadata.initial(new ProducerIdentity(producerId, (short) 0), state.timeoutMillis());
-        if (known.status() == TransactionStatus.ONGOING) {
-            return fresh.with(known.prepared(false, known.producer().bumped()));
-        }
-        return known.status().isCompleting() ? fresh.with(known) : fresh;
     }
 
     /** Returns the state with an outcome. The caller must store it. */
@@ -538,13 +496,5 @@ public final class TransactionStateMachine
 
     private long wallMillis() {
         return nowMillis + wallOffsetMillis;
-    }
-
-    private static TransactionReply invalid(String id, String problem) {
-        return rejected(new ApiError.InvalidTransactionState(id, problem));
-    }
-
-    private static TransactionReply rejected(ApiError error) {
-        return new TransactionReply.Rejected(error);
     }
 }
