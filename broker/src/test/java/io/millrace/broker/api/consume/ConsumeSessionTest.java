@@ -234,6 +234,21 @@ class ConsumeSessionTest {
     }
 
     @Test
+    void partitionStartsOnlyFromAStableOffset() {
+        session.advance();
+        heartbeats.removeLast().respond(assignment(1, 0));
+        assertThat(offsetFetches.element().request.getRequireStable()).isTrue();
+        offsetFetches.remove().fail(new ApiError.UnstableOffsets("g"));
+        assertThat(fetches).isEmpty();
+
+        now += RETRY;
+        session.advance();
+        offsetFetches.remove().respond(committedAt(7, 0));
+        read();
+        assertThat(fetches.element().request.getOffset()).isEqualTo(7);
+    }
+
+    @Test
     void uncommittedRecordsAreLimitedAndPartitionsTakeTurns() {
         join(0, 1);
         supply(15);

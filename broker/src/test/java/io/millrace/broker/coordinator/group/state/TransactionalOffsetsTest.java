@@ -105,6 +105,16 @@ class TransactionalOffsetsTest {
         assertThat(log.records()).isEmpty();
     }
 
+    /** A deposed coordinator cannot commit the record, and so never responds. */
+    @Test
+    void stableFetchWaitsForAWrite() {
+        GroupStateMachine machine = load();
+        assertThat(machine.handle(new GroupCommand.FetchOffsets(G, "", 0, true), 0)
+                        .records())
+                .containsExactly(new CoordinatorRecord.Barrier(G));
+        assertThat(machine.table().records()).isEmpty();
+    }
+
     @Test
     void offsetThatWasWrittenLastWins() {
         add(2, 1, 9);

@@ -6,6 +6,7 @@ import io.millrace.broker.coordinator.runtime.CoordinatorType;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.coordinator.transaction.state.TransactionRecord;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
@@ -123,7 +124,9 @@ final class SimulatedCoordinator<C, R, P> {
     }
 
     private void apply(Leader target, StateChange<R, P> change) {
-        if (!change.records().isEmpty()) {
+        boolean skipsBarrier = bug == TransactionBug.REPORTS_ORPHANS_WHEN_DEPOSED
+                && change.records().stream().allMatch(TransactionRecord.Barrier.class::isInstance);
+        if (!change.records().isEmpty() && !skipsBarrier) {
             write(target, new Write<>(change.records(), false, () -> {}));
         }
         change.completions().forEach(done -> complete(target, done.waitKey(), done.reply()));

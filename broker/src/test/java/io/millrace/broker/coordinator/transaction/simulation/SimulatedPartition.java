@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.partition.producer.Digest;
+import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
@@ -261,6 +262,11 @@ final class SimulatedPartition {
     }
 
     // Reads.
+
+    /** Returns the open transactions according to any replica, as a deposed leader might. */
+    List<OpenTransaction> openTransactions() {
+        return network.pick(replicas).state.transactions().open();
+    }
 
     /** Continues the consumer's read, or repeats an earlier part of it, which must have the same result. */
     private void read(Replica replica) {

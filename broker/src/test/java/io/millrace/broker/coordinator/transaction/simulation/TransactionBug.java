@@ -9,6 +9,8 @@ enum TransactionBug {
     SENDS_MARKERS_BEFORE_COMMIT,
     /** A new transaction coordinator does not send the markers of decided transactions again. */
     FORGETS_MARKERS_IN_FAILOVER,
+    /** A deposed transaction coordinator reports that a transaction is an orphan. */
+    REPORTS_ORPHANS_WHEN_DEPOSED,
     /** Open transactions never time out. */
     IGNORES_TIMEOUTS,
     /** A partition accepts a write whose transaction has ended: Kafka's hanging transaction. */

@@ -9,6 +9,7 @@ import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinator;
 import io.millrace.broker.coordinator.transaction.state.Participants;
+import io.millrace.broker.coordinator.transaction.state.Participation;
 import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.broker.coordinator.transaction.state.TransactionCommand;
 import io.millrace.broker.coordinator.transaction.state.TransactionEffect;
@@ -20,6 +21,7 @@ import io.millrace.broker.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.broker.coordinator.transaction.state.TransactionStatus;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.Authorizer;
+import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.TransactionMarker;
@@ -126,6 +128,7 @@ final class TransactionSimulation {
                 () -> transactions.handle(
                         new TransactionCommand.ForceAbort(network.pick(IDS), TransactionCommand.NO_SPARE),
                         reply -> {}));
+        network.faultEvery(300, this::checkForOrphans);
         RecordBatchBuilder builder = new RecordBatchBuilder(1_024);
         var unused = builder.tryAppend(0, null, Bytes.utf8(TransactionChecker.NOT_IN_A_TRANSACTION), List.of());
         Bytes plain = builder.build();
@@ -210,6 +213,49 @@ final class TransactionSimulation {
         } else if (effect.equals(new TransactionEffect.CountOutcome(TransactionOutcome.ABORTED_BY_TIMEOUT))) {
             timeouts++;
         }
+    }
+
+    /**
+     * Follows the steps of {@code OrphanedTransactionResolver}. No data is lost here, so a resolution must never have
+     * an effect. The check stops with the faults, so that it does not hide a transaction that hangs.
+     */
+    private void checkForOrphans() {
+        SimulatedPartition partition = network.pick(partitions);
+        for (OpenTransaction open : partition.openTransactions()) {
+            ifOrphaned(
+                    new ProducerIdentity(open.producerId(), open.epoch()),
+                    Participants.ofPartition(partition.key),
+                    commit -> {
+                        Bytes marker = TransactionMarker.resolving(
+                                        open.producerId(), open.epoch(), open.lastOffset(), commit)
+                                .toBatch(0);
+                        partition.produce(
+                                marker,
+                                0,
+                                accepted -> checker.require(!accepted, "a transaction is resolved as an orphan", open));
+                    });
+        }
+        groups.read(new GroupCommand.ListPending(), reply -> {
+            for (GroupReply.PendingTransaction pending : ((GroupReply.PendingListed) reply).transactions()) {
+                var abort = new GroupCommand.EndTransaction(
+                        GROUP, pending.producerId(), pending.transactionNumber(), false);
+                ifOrphaned(
+                        new ProducerIdentity(pending.producerId(), (short) -1),
+                        Participants.ofGroup(GROUP),
+                        commit -> groups.handle(abort, done -> {}));
+            }
+        });
+    }
+
+    private void ifOrphaned(ProducerIdentity producer, Participants participant, Consumer<Boolean> resolve) {
+        var check = new TransactionCommand.CheckParticipations(List.of(new Participation(producer, participant)));
+        network.<TransactionReply>callUntilDone(respond -> transactions.read(check, respond), reply -> {
+            Participation.Status status =
+                    ((TransactionReply.Checked) reply).statuses().get(0);
+            if (status != Participation.Status.IN_PROGRESS) {
+                network.within(100, () -> resolve.accept(status == Participation.Status.COMMITTED));
+            }
+        });
     }
 
     long count(TransactionChecker.Outcome outcome) {

@@ -197,6 +197,18 @@ class TransactionStateMachineTest {
         }
     }
 
+    /** Found by the simulator: a deposed coordinator let the next transaction's writes join a committed one. */
+    @Test
+    void repeatedAddWaitsForAWriteOnlyIfTheEpochIsShared() {
+        open();
+        assertThat(machine.handle(new TransactionCommand.Add(ID, epoch(0), A, true), now)
+                        .records())
+                .containsExactly(new TransactionRecord.Barrier(ID));
+        assertThat(machine.handle(new TransactionCommand.Add(ID, epoch(0), A), now)
+                        .records())
+                .isEmpty();
+    }
+
     @Test
     void commitIsCompleteWhenEveryParticipantHasItsMarker() {
         open();

@@ -17,10 +17,17 @@ import io.millrace.shaded.kafka.common.message.EndTxnRequestData;
 import io.millrace.shaded.kafka.common.message.EndTxnResponseData;
 import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
 import io.millrace.shaded.kafka.common.message.InitProducerIdResponseData;
+import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData;
+import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopic;
+import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData.PartitionProduceData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData.TopicProduceData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestPartition;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestTopic;
+import io.millrace.shaded.kafka.common.message.TxnOffsetCommitResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.record.MemoryRecords;
 import io.millrace.shaded.kafka.common.record.SimpleRecord;
@@ -35,17 +42,21 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.UUID;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.ListTransactionsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.admin.TransactionListing;
 import org.apache.kafka.clients.admin.TransactionState;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.errors.InvalidProducerEpochException;
 import org.apache.kafka.common.errors.ProducerFencedException;
 import org.apache.kafka.common.errors.TransactionalIdNotFoundException;
@@ -228,6 +239,64 @@ class KafkaTransactionsTest {
     }
 
     @Test
+    void javaClientCommitsOffsetsWithItsTransaction() throws Exception {
+        TopicPartition partition = new TopicPartition(name, 0);
+        try (var producer = transactionalProducer()) {
+            for (int offset : new int[] {5, 6}) {
+                producer.beginTransaction();
+                producer.sendOffsetsToTransaction(Map.of(partition, new OffsetAndMetadata(offset)), standaloneGroup());
+                assertThat(fetchOffset(true)).isEqualTo("-1 UNSTABLE_OFFSET_COMMIT");
+                assertThat(fetchOffset(false)).isEqualTo(offset == 5 ? "-1 NONE" : "5 NONE");
+                if (offset == 5) {
+                    producer.commitTransaction();
+                } else {
+                    producer.abortTransaction();
+                }
+            }
+        }
+        assertThat(admin.listConsumerGroupOffsets(name, new ListConsumerGroupOffsetsOptions().requireStable(true))
+                        .partitionsToOffsetAndMetadata()
+                        .get())
+                .isEqualTo(Map.of(partition, new OffsetAndMetadata(5)));
+    }
+
+    @SuppressWarnings("removal") // the replacement needs a consumer
+    private ConsumerGroupMetadata standaloneGroup() {
+        return new ConsumerGroupMetadata(name);
+    }
+
+    @Test
+    void oldClientCommitsOffsetsOnlyAfterAddingTheGroup() throws Exception {
+        OldProducer producer = new OldProducer();
+        assertThat(producer.commitOffset(4, "")).isEqualTo(Errors.INVALID_TXN_STATE);
+        assertThat(producer.addOffsets(0)).isEqualTo(Errors.NONE);
+        for (int version = 0; version <= 4; version++) {
+            assertThat(producer.commitOffset(version, "")).isEqualTo(Errors.NONE);
+        }
+        assertThat(producer.commitOffset(3, "stranger")).isEqualTo(Errors.UNKNOWN_MEMBER_ID);
+        assertThatThrownBy(() -> admin.deleteConsumerGroups(List.of(name)).all().get())
+                .hasCauseInstanceOf(GroupNotEmptyException.class);
+
+        var unused = new OldProducer();
+        assertThat(producer.commitOffset(4, "")).isEqualTo(Errors.INVALID_PRODUCER_EPOCH);
+        assertThat(fetchOffset(true)).isEqualTo("-1 NONE");
+    }
+
+    /** Returns the group's offset for partition 0, and the error. */
+    private String fetchOffset(boolean requireStable) throws IOException {
+        var request = new OffsetFetchRequestData()
+                .setGroupId(name)
+                .setRequireStable(requireStable)
+                .setTopics(List.of(new OffsetFetchRequestTopic().setName(name).setPartitionIndexes(List.of(0))));
+        var fetched = client.call(request, 7, OffsetFetchResponseData.class)
+                .topics()
+                .get(0)
+                .partitions()
+                .get(0);
+        return fetched.committedOffset() + " " + Errors.forCode(fetched.errorCode());
+    }
+
+    @Test
     void delayedEndCannotEndTheNextTransaction() throws Exception {
         OldProducer delayed = new OldProducer();
         assertThat(delayed.add(3, 0)).containsExactly(Errors.NONE);
@@ -372,6 +441,21 @@ class KafkaTransactionsTest {
                     .setGroupId(name);
             return Errors.forCode(client.call(request, version, AddOffsetsToTxnResponseData.class)
                     .errorCode());
+        }
+
+        Errors commitOffset(int version, String memberId) throws IOException {
+            var request = new TxnOffsetCommitRequestData()
+                    .setTransactionalId(name)
+                    .setProducerId(id)
+                    .setProducerEpoch(epoch)
+                    .setGroupId(name)
+                    .setMemberId(memberId)
+                    .setGenerationId(memberId.isEmpty() ? -1 : 1)
+                    .setTopics(List.of(new TxnOffsetCommitRequestTopic()
+                            .setName(name)
+                            .setPartitions(List.of(new TxnOffsetCommitRequestPartition().setCommittedOffset(3)))));
+            var response = client.call(request, version, TxnOffsetCommitResponseData.class);
+            return Errors.forCode(response.topics().get(0).partitions().get(0).errorCode());
         }
 
         Errors write(int sequence, String value) throws IOException {
