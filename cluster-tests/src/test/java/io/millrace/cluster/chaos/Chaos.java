@@ -43,6 +43,10 @@ final class Chaos implements AutoCloseable {
     private final int consumers;
     private final GroupMembers members;
     private final KafkaClients kafkaClients;
+    private final long seed;
+    /** Present after the start of a run with transactions. */
+    private volatile Optional<Transfers> transfers = Optional.empty();
+
     private final NetworkProxy network;
     private final ProcessCluster cluster;
     /** Present in a secure run. */
@@ -67,7 +71,7 @@ final class Chaos implements AutoCloseable {
      *
      * @param partitions the number of partitions of the topic
      * @param consumers the number of consumers in one group, which are also killed and stopped; may be 0
-     * @param seed determines the consumer faults
+     * @param seed determines the faults of consumers and workers
      * @param secure whether the brokers use security, and get new certificates before the first fault
      */
     Chaos(Path directory, List<Fault> plan, int partitions, int consumers, long seed, boolean secure)
@@ -76,6 +80,7 @@ final class Chaos implements AutoCloseable {
         this.plan = plan;
         this.partitions = partitions;
         this.consumers = consumers;
+        this.seed = seed;
         int[] ports = ProcessCluster.freePorts(2 * BROKERS);
         int[] bindPorts = Arrays.copyOfRange(ports, 0, BROKERS);
         int[] bindReplicationPorts = Arrays.copyOfRange(ports, BROKERS, ports.length);
@@ -115,20 +120,26 @@ final class Chaos implements AutoCloseable {
      * Runs the fault plan and returns whether all checks passed.
      *
      * @param kafka whether Kafka's clients also produce and consume
+     * @param transactions whether transactional clients also run
      */
-    boolean run(int recordsPerSecond, long millis, boolean kafka) throws Exception {
+    boolean run(int recordsPerSecond, long millis, boolean kafka, boolean transactions) throws Exception {
         log("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
         if (caFile.isPresent()) {
             LoadUser.create(cluster);
         }
         try (Load load = new Load(cluster.addresses(), caFile, partitions, BROKERS)) {
+            if (transactions) {
+                transfers = Optional.of(new Transfers(directory, cluster.addresses(), caFile, seed, kafka));
+                transfers.get().start(BROKERS);
+            }
             if (consumers > 0) {
                 members.start(consumers, partitions);
             }
             if (kafka) {
                 kafkaClients.start(BROKERS);
             }
+            transfers.ifPresent(Transfers::awaitRunning);
             startNanos = System.nanoTime();
             load.start(recordsPerSecond);
             if (caFile.isPresent()) {
@@ -150,13 +161,23 @@ final class Chaos implements AutoCloseable {
             long faultsOverNanos = System.nanoTime();
             log("faults have ended; waiting for all brokers and partitions to recover");
             members.supervise(elapsedMillis(), false).forEach(this::log);
+            if (transactions) {
+                transfers.get().stopFaultsAndInput();
+            }
             awaitRecovery(load); // this also ends every gap that a fault caused
             load.stop();
             awaitAgreement();
             if (consumers > 0) {
                 members.awaitAll(load.sentByPartition());
             }
-            return report(load, faultsOverNanos, kafka ? kafkaClients.finish() : List.of());
+            List<String> problems = new ArrayList<>();
+            if (kafka) {
+                kafkaClients.finish().forEach(problem -> problems.add("KAFKA CLIENTS: " + problem));
+            }
+            if (transactions) {
+                transfers.get().finish().forEach(problem -> problems.add("TRANSACTIONS: " + problem));
+            }
+            return report(load, faultsOverNanos, problems);
         }
     }
 
@@ -243,6 +264,9 @@ final class Chaos implements AutoCloseable {
             if (consumers > 0) {
                 members.supervise(elapsedMillis(), true).forEach(this::log);
             }
+            if (transfers.isPresent()) {
+                transfers.get().supervise(elapsedMillis(), true).forEach(this::log);
+            }
             Thread.sleep(Math.max(1, Math.min(100, millis - elapsedMillis())));
         }
     }
@@ -318,8 +342,8 @@ final class Chaos implements AutoCloseable {
 
     // Report
 
-    private boolean report(Load load, long faultsOverNanos, List<String> kafkaProblems) throws IOException {
-        kafkaProblems.stream().limit(20).forEach(problem -> log("KAFKA CLIENTS: " + problem));
+    private boolean report(Load load, long faultsOverNanos, List<String> clientProblems) throws IOException {
+        clientProblems.stream().limit(20).forEach(this::log);
         int problems = 0;
         int records = 0;
         int duplicates = 0;
@@ -366,15 +390,17 @@ final class Chaos implements AutoCloseable {
         boolean group = consumers == 0 || members.report(load.sentByPartition());
         if (problems > 0 || !group) {
             System.out.println("VERDICT: BROKEN, in " + problems + " partitions" + (group ? "" : ", and in the group"));
-        } else if (!kafkaProblems.isEmpty()) {
-            System.out.println("VERDICT: BROKEN, " + kafkaProblems.size() + " problems with Kafka's clients");
+        } else if (!clientProblems.isEmpty()) {
+            System.out.println(
+                    "VERDICT: BROKEN, " + clientProblems.size() + " problems with Kafka's clients or transactions");
             return false;
         } else if (exits.containsKey(EXIT_OUT_OF_MEMORY)) {
             System.out.println("VERDICT: BROKEN, a broker ran out of memory");
             return false;
         } else {
             System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered"
-                    + (consumers > 0 ? "; all records were handled, and none again after its commit" : ""));
+                    + (consumers > 0 ? "; all records were handled, and none again after its commit" : "")
+                    + (transfers.isPresent() ? "; every transfer was applied exactly once" : ""));
         }
         return problems == 0 && group;
     }
@@ -400,6 +426,7 @@ final class Chaos implements AutoCloseable {
     public void close() throws IOException {
         members.close();
         kafkaClients.close();
+        transfers.ifPresent(Transfers::close);
         cluster.close();
         network.close();
     }

@@ -18,6 +18,7 @@ final class ChaosMain {
     private static final String USAGE =
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
+                             [--transactions]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -27,6 +28,8 @@ final class ChaosMain {
               --seed N       seed for the fault schedule, printed at the start (default: random)
               --secure       use TLS and a user with ACLs, and rotate all broker certificates under load
               --kafka        also run Kafka's VerifiableProducer, and a VerifiableConsumer for each group protocol
+              --transactions also run transfers between accounts, in workers that are killed and paused;
+                             with --kafka, also Kafka's TransactionalMessageCopier and StreamsEosTest
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group, on 12 partitions
                              (default: no consumers and 3 partitions)
@@ -41,6 +44,7 @@ final class ChaosMain {
     private boolean keep;
     private boolean secure;
     private boolean kafka;
+    private boolean transactions;
 
     private ChaosMain() {}
 
@@ -72,6 +76,10 @@ final class ChaosMain {
                 kafka = true;
                 continue;
             }
+            if (option.equals("--transactions")) {
+                transactions = true;
+                continue;
+            }
             if (!remaining.hasNext()) {
                 throw new IllegalArgumentException(option + " needs a value");
             }
@@ -94,8 +102,9 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
-        if ((secure || kafka) && failovers > 0) {
-            throw new IllegalArgumentException("--secure and --kafka cannot be combined with --failovers");
+        if ((secure || kafka || transactions) && failovers > 0) {
+            throw new IllegalArgumentException(
+                    "--secure, --kafka and --transactions cannot be combined with --failovers");
         }
         Path directory = null;
         boolean passed = false;
@@ -126,11 +135,11 @@ final class ChaosMain {
     private boolean chaos(Path directory) throws Exception {
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
                 + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : "")
-                + (kafka ? " --kafka" : "") + (secure ? " --secure" : ""));
+                + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : ""));
         int partitions = consumers > 0 ? 12 : 3;
         try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed, secure)) {
             closeOnExit(run);
-            return run.run(recordsPerSecond, millis, kafka);
+            return run.run(recordsPerSecond, millis, kafka, transactions);
         }
     }
 

@@ -77,15 +77,8 @@ final class GroupMembers implements AutoCloseable {
         Path log = directory.resolve("member-" + logs.size() + ".log");
         Files.createFile(log);
         logs.add(log);
-        Process process = new ProcessBuilder(
-                        System.getProperty("java.home") + "/bin/java",
-                        "-XX:TieredStopAtLevel=1",
-                        "-XX:+UseSerialGC",
-                        "-Xmx128m",
-                        "-Dmillrace.home=" + System.getProperty("millrace.home"),
-                        "-cp",
-                        System.getProperty("java.class.path"),
-                        GroupMemberMain.class.getName(),
+        Process process = JavaProcess.of(
+                        GroupMemberMain.class,
                         String.join(",", brokers),
                         Load.topic(),
                         GROUP,

@@ -71,12 +71,10 @@ final class KafkaClients implements AutoCloseable {
         Path config = Files.writeString(
                 directory.resolve("kafka-" + name + ".properties"),
                 properties + caFile.map(LoadUser::kafkaProperties).orElse(""));
-        List<String> command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
-        command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
-        command.addAll(List.of("-cp", System.getProperty("kafka.lib") + "/*", "org.apache.kafka.tools." + tool));
+        List<String> command = new ArrayList<>();
         command.addAll(List.of("--bootstrap-server", bootstrap, "--topic", TOPIC, "--command-config", "" + config));
         command.addAll(List.of(arguments));
-        processes.add(new ProcessBuilder(command)
+        processes.add(JavaProcess.of(System.getProperty("kafka.lib") + "/*", "org.apache.kafka.tools." + tool, command)
                 .redirectOutput(outputOf(name).toFile())
                 .redirectError(directory.resolve("kafka-" + name + ".log").toFile())
                 .start());

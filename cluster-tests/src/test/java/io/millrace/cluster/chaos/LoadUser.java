@@ -9,10 +9,11 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The user of the producers and consumers in a secure run. It has rights only for their topics and groups. */
+/** The user of the producers and consumers in a secure run. It has rights only for their own resources. */
 final class LoadUser {
     private static final String NAME = "load";
     private static final String PASSWORD = "the password of a test";
@@ -24,7 +25,7 @@ final class LoadUser {
         Principal user = Principal.user(NAME);
         Resource topic = Resource.topic(Load.topic());
         Resource kafkaTopic = Resource.topic(KafkaClients.TOPIC);
-        List<Acl> rules = List.of(
+        List<Acl> rules = new ArrayList<>(List.of(
                 Acl.allow(user, Operation.CREATE, topic),
                 Acl.allow(user, Operation.WRITE, topic),
                 Acl.allow(user, Operation.READ, topic),
@@ -33,7 +34,16 @@ final class LoadUser {
                 Acl.allow(user, Operation.WRITE, kafkaTopic),
                 Acl.allow(user, Operation.READ, kafkaTopic),
                 Acl.allow(user, Operation.READ, Resource.group(KafkaClients.CLASSIC)),
-                Acl.allow(user, Operation.READ, Resource.group(KafkaClients.KIP_848)));
+                Acl.allow(user, Operation.READ, Resource.group(KafkaClients.KIP_848))));
+        for (String name : List.of(Transfers.NAME, KafkaTransactions.APPLICATION)) {
+            for (Resource.Type type :
+                    List.of(Resource.Type.TOPIC, Resource.Type.GROUP, Resource.Type.TRANSACTIONAL_ID)) {
+                rules.add(
+                        Acl.allow(user, Operation.ALL, new Resource(type, name)).prefixed());
+            }
+        }
+        KafkaTransactions.STREAMS_TOPICS.forEach(
+                name -> rules.add(Acl.allow(user, Operation.ALL, Resource.topic(name))));
         try (MillraceClient admin = cluster.client()) {
             admin.security().createUser(NAME, PASSWORD);
             admin.security().createAcls(rules);

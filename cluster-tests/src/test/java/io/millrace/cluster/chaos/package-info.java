@@ -11,6 +11,9 @@
  * Gaps            records the periods without acknowledgments
  * GroupMembers    runs the consumers of one group as processes, and kills and stops them too
  * GroupAudit      checks their logs for records that were missed, reordered or redelivered after a commit
+ * Transfers       requests transfers between accounts, and reads the ledger during and after the run
+ * TransferWorkers runs the processes that apply them in transactions, and kills and pauses them
+ * TransferAudit   checks that each transfer was applied exactly once, and that no aborted record was read
  * Failovers       a separate mode that repeatedly kills the leader
  * </pre>
  *

@@ -1,0 +1,242 @@
+package io.millrace.cluster.chaos;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.chaos.TransferAudit.Read;
+import io.millrace.cluster.chaos.TransferAudit.Transfer;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Random;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
+
+/**
+ * The transactional workload. It requests transfers at a steady rate, and {@link TransferWorkers} apply them to a
+ * ledger with one partition for each account. Meanwhile, it reads the ledger from leaders and followers in turn.
+ */
+final class Transfers implements AutoCloseable {
+    /** The workers' group, and the prefix of all topics and transactional ids. */
+    static final String NAME = "transfers";
+
+    static final String REQUESTS = NAME + "-requests";
+    static final String LEDGER = NAME + "-ledger";
+
+    private static final int PARTITIONS = 3;
+    private static final int REQUESTS_PER_BURST = 6;
+    private static final long INTERVAL_NANOS = 300_000_000;
+    /**
+     * Kafka's copier exits when it has copied as many records as its input had offsets at its start. These aborted
+     * requests keep it running for two hours.
+     */
+    private static final int ABORTED_REQUESTS = 50_000;
+
+    private final MillraceClient client;
+    private final TransferWorkers workers;
+    private final Optional<KafkaTransactions> kafka;
+    private final Random random;
+    private final Thread requester = new Thread(this::request, "transfer-requester");
+    private final Queue<Read> live = new ConcurrentLinkedQueue<>();
+    private final AtomicLongArray livePositions = new AtomicLongArray(PARTITIONS);
+    private volatile boolean stopping;
+    private volatile boolean closed;
+
+    Transfers(Path directory, List<String> addresses, Optional<Path> caFile, long seed, boolean withKafka) {
+        String bootstrap = String.join(",", addresses);
+        this.client = LoadUser.client(bootstrap, caFile);
+        this.workers = new TransferWorkers(directory, bootstrap, caFile, seed + 1);
+        this.kafka =
+                withKafka ? Optional.of(new KafkaTransactions(directory, bootstrap, caFile, client)) : Optional.empty();
+        this.random = new Random(seed);
+    }
+
+    /** Creates the topics and starts all clients. */
+    void start(int replicationFactor) throws IOException, InterruptedException {
+        client.admin().createTopic(REQUESTS, PARTITIONS, replicationFactor);
+        client.admin().createTopic(LEDGER, PARTITIONS, replicationFactor);
+        workers.supervise(0, false);
+        try (TransactionalProducer producer = client.transactionalProducer(REQUESTS)) {
+            producer.beginTransaction();
+            for (int i = 0; i < ABORTED_REQUESTS; i++) {
+                send(producer, REQUESTS, 0, new Transfer(-1, 0, 1, 1).text());
+            }
+            producer.flush();
+            producer.abortTransaction();
+        }
+        if (kafka.isPresent()) {
+            kafka.get().start(replicationFactor);
+        }
+        requester.start();
+        IntStream.range(0, PARTITIONS)
+                .forEach(partition -> new Thread(() -> readLive(partition), "ledger-reader-" + partition).start());
+    }
+
+    void awaitRunning() {
+        ProcessCluster.await("a transfer is applied", () -> !live.isEmpty());
+        kafka.ifPresent(KafkaTransactions::awaitRunning);
+    }
+
+    /** See {@link TransferWorkers#supervise}. */
+    List<String> supervise(long elapsedMillis, boolean faults) throws IOException, InterruptedException {
+        kafka.ifPresent(KafkaTransactions::supervise);
+        return workers.supervise(elapsedMillis, faults);
+    }
+
+    void stopFaultsAndInput() throws IOException, InterruptedException {
+        supervise(0, false);
+        stopping = true;
+        kafka.ifPresent(KafkaTransactions::stopInput);
+    }
+
+    /** Waits until the clients have finished, prints a summary, and returns all problems. */
+    List<String> finish() throws InterruptedException {
+        requester.join();
+        if (kafka.isPresent()) {
+            kafka.get().startVerifier();
+        }
+        List<Read> requests = readAll(REQUESTS, IsolationLevel.READ_COMMITTED);
+        ProcessCluster.await(
+                "the workers have committed the offsets of all requests", () -> isConsumed(client, NAME, PARTITIONS));
+        workers.close(); // possibly with an open transaction, which must then time out
+        for (int partition = 0; partition < PARTITIONS; partition++) {
+            int awaited = partition;
+            ProcessCluster.await(
+                    "the stable offset and the live reader reach the high watermark of " + LEDGER + "-" + partition,
+                    () -> livePositions.get(awaited) == highWatermark(client, LEDGER, awaited));
+        }
+        List<Read> ledger = readAll(LEDGER, IsolationLevel.READ_COMMITTED);
+        int aborted = readAll(LEDGER, IsolationLevel.READ_UNCOMMITTED).size() - ledger.size();
+        System.out.printf(
+                "transfers: %d requested; ledger: %d committed and %d aborted entries; workers: %s%n",
+                requests.size(), ledger.size(), aborted, workers.summary());
+        List<Transfer> transfers =
+                requests.stream().map(read -> Transfer.parse(read.value())).toList();
+        List<String> problems = new ArrayList<>(TransferAudit.problems(transfers, ledger, List.copyOf(live)));
+        if (transfers.stream().anyMatch(transfer -> transfer.id() < 0)) {
+            problems.add(0, "aborted requests were read as committed");
+        }
+        if (workers.hasFailed()) {
+            problems.add("a worker has exited; see " + NAME + "-worker-*.log");
+        }
+        if (kafka.isPresent()) {
+            problems.addAll(auditCopy());
+            problems.addAll(kafka.get().finish());
+        }
+        return problems;
+    }
+
+    private List<String> auditCopy() {
+        String copy = KafkaTransactions.COPY;
+        ProcessCluster.await("Kafka's copier has finished", () -> {
+            kafka.orElseThrow().supervise();
+            return isConsumed(client, copy, 1)
+                    && client.reader(copy, 0).offsets().join().latest() == highWatermark(client, copy, 0);
+        });
+        List<String> copied = values(copy, IsolationLevel.READ_COMMITTED);
+        System.out.printf(
+                "TransactionalMessageCopier: %d committed and %d aborted records%n",
+                copied.size(), values(copy, IsolationLevel.READ_UNCOMMITTED).size() - copied.size());
+        return TransferAudit.copyProblems(values(REQUESTS, IsolationLevel.READ_COMMITTED), copied);
+    }
+
+    private void request() {
+        try (Producer producer = client.newProducer()) {
+            for (long id = 0; !stopping; id++) {
+                int from = random.nextInt(PARTITIONS);
+                int to = (from + random.nextInt(1, PARTITIONS)) % PARTITIONS;
+                send(producer, REQUESTS, from, new Transfer(id, from, to, random.nextInt(1, 1_000)).text());
+                if (id % REQUESTS_PER_BURST == 0) {
+                    LockSupport.parkNanos(INTERVAL_NANOS);
+                }
+            }
+        }
+    }
+
+    private void readLive(int partition) {
+        for (boolean follower = true; !closed; follower = !follower) {
+            try {
+                FetchOptions options = FetchOptions.DEFAULT.withFollowerRead(follower);
+                livePositions.set(partition, fetch(LEDGER, partition, livePositions.get(partition), options, live));
+            } catch (CompletionException | MillraceException e) {
+                LockSupport.parkNanos(INTERVAL_NANOS); // a lasting failure keeps the reader from reaching the end
+            }
+        }
+    }
+
+    private List<Read> readAll(String topic, IsolationLevel isolation) {
+        return IntStream.range(0, PARTITIONS)
+                .mapToObj(partition -> read(topic, partition, isolation))
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    private List<String> values(String topic, IsolationLevel isolation) {
+        return read(topic, 0, isolation).stream().map(Read::value).toList();
+    }
+
+    private List<Read> read(String topic, int partition, IsolationLevel isolation) {
+        List<Read> records = new ArrayList<>();
+        long end = client.reader(topic, partition).offsets(isolation).join().latest();
+        for (long next = 0; next < end; ) {
+            next = fetch(topic, partition, next, FetchOptions.DEFAULT.withIsolationLevel(isolation), records);
+        }
+        return records;
+    }
+
+    /** Adds the records of one fetch to the target, and returns the next offset. */
+    private long fetch(String topic, int partition, long offset, FetchOptions options, Collection<Read> target) {
+        FetchedRecords fetched =
+                client.reader(topic, partition).fetch(offset, options).join();
+        fetched.records()
+                .forEach(record -> target.add(new Read(
+                        partition,
+                        record.offset(),
+                        Objects.requireNonNull(record.value()).toUtf8())));
+        return fetched.nextOffset();
+    }
+
+    /** Sends a record and ignores the result, because the audit uses only what it reads back. */
+    static void send(Producer producer, String topic, int partition, String value) {
+        var unused = producer.send(ProducerRecord.of(topic, Bytes.utf8(value)).withPartition(partition));
+    }
+
+    static long highWatermark(MillraceClient client, String topic, int partition) {
+        return client.reader(topic, partition)
+                .offsets(IsolationLevel.READ_UNCOMMITTED)
+                .join()
+                .latest();
+    }
+
+    /** Returns whether a group has no lag in this number of partitions. */
+    static boolean isConsumed(MillraceClient client, String group, int partitions) {
+        return client.admin().describeGroup(group).partitions().stream()
+                        .filter(partition -> partition.lag().orElse(-1) == 0)
+                        .count()
+                == partitions;
+    }
+
+    @Override
+    public void close() {
+        stopping = true;
+        closed = true;
+        workers.close();
+        kafka.ifPresent(KafkaTransactions::close);
+        client.close();
+    }
+}
