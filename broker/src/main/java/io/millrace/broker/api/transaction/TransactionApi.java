@@ -39,7 +39,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -268,15 +267,11 @@ public final class TransactionApi {
                         .toList());
     }
 
-    /** Returns the producers of a partition. Fails with NO_LEADER unless this broker leads the partition. */
+    /** Returns the producers of a partition, as its leader knows them. Kafka's tools also ask the followers. */
     public CompletionStage<List<ActiveProducer>> describeProducers(
             String topic, int partition, RequestContext context) {
         access.require(context, Operation.READ, Resource.topic(topic));
-        return gateway.send(
-                        target(topic, partition),
-                        new PartitionRequest.DescribeProducers(),
-                        deadline(context),
-                        OptionalInt.of(leaders.broker()))
+        return gateway.send(target(topic, partition), new PartitionRequest.DescribeProducers(), deadline(context))
                 .response()
                 .thenApply(reply -> ((PartitionReply.Producers) reply)
                         .producers().stream()
