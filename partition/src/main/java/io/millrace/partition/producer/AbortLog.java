@@ -42,7 +42,7 @@ final class AbortLog {
     /** Removes the transactions that have no records from this offset on. */
     void removeBefore(long offset) {
         if (start < end && fields[start + MARKER_OFFSET] <= offset) {
-            start = firstEndingAfter(fields, start, end, offset);
+            start = firstEndingAfter(offset);
             if (start > end - start) {
                 reallocate();
             }
@@ -50,7 +50,7 @@ final class AbortLog {
     }
 
     /** Returns the position of the first entry whose marker is after the offset, or {@code end}. */
-    static int firstEndingAfter(long[] fields, int start, int end, long offset) {
+    private int firstEndingAfter(long offset) {
         int low = start / FIELDS;
         int high = end / FIELDS;
         while (low < high) {
@@ -65,10 +65,10 @@ final class AbortLog {
     }
 
     AbortedTransactions overlapping(long fromOffset, long toOffset) {
-        int first = fromOffset < toOffset ? firstEndingAfter(fields, start, end, fromOffset) : end;
+        int first = fromOffset < toOffset ? firstEndingAfter(fromOffset) : end;
         for (int at = first; at < end; at += FIELDS) {
             if (fields[at + FIRST_OFFSET] < toOffset) {
-                return new AbortedTransactions(fields, at, end);
+                return new AbortedTransactions(fields, at, end, toOffset);
             } else if (fields[at + STABLE_OFFSET] >= toOffset) {
                 break;
             }

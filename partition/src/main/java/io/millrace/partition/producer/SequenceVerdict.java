@@ -31,8 +31,8 @@ public sealed interface SequenceVerdict {
     record Fenced(short currentEpoch) implements SequenceVerdict {}
 
     /**
-     * The batch does not belong to the producer's open transaction: its transaction has ended, it has no transaction
-     * number, or another transaction is still open. For a resolution, the transaction has changed or ended.
+     * The batch does not belong to the producer's open transaction: its transaction has ended, it is not
+     * transactional, or another transaction is still open. For a resolution, the transaction has changed or ended.
      */
     enum TransactionEnded implements SequenceVerdict {
         TRANSACTION_ENDED

@@ -23,13 +23,16 @@ final class TransactionRules {
         this.producers = producers;
     }
 
-    /** Checks a batch of an idempotent producer that is not part of a transaction. */
+    /**
+     * Checks a batch of an idempotent producer that is not part of a transaction. No coordinator has verified its
+     * producer id, so it must not change the epoch or the sequence of a transactional producer.
+     */
     SequenceVerdict checkNonTransactional(ProducerBatch batch) {
         TransactionalProducer state = transactions.latestOf(batch.producerId());
         if (batch.epoch() < state.epoch()) {
             return new SequenceVerdict.Fenced(state.epoch());
         }
-        return state.isOpen() ? TRANSACTION_ENDED : producers.checkSequence(batch);
+        return state.isKnown() ? TRANSACTION_ENDED : producers.checkSequence(batch);
     }
 
     WriteVerdict proposeWrite(TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch) {
@@ -51,7 +54,7 @@ final class TransactionRules {
         } else if (number <= state.endedNumber() || (state.isOpen() && write.epoch() > state.epoch())) {
             return TRANSACTION_ENDED;
         }
-        SequenceVerdict verdict = batch.map(producers::checkSequence).orElse(ACCEPTED);
+        SequenceVerdict verdict = batch.map(this::checkSequence).orElse(ACCEPTED);
         // Kafka's client may reuse a sequence number after an abort. Acknowledging that batch as a duplicate would lose
         // it, so only a batch that is known to be in the open transaction counts as one.
         if (verdict instanceof SequenceVerdict.DuplicateTooOld
@@ -62,6 +65,12 @@ final class TransactionRules {
         return verdict == ACCEPTED && !state.isOpen()
                 ? transactions.checkCapacity().orElse(ACCEPTED)
                 : verdict;
+    }
+
+    /** Ignores a higher epoch in the producer table, which only a batch outside a transaction can have left there. */
+    private SequenceVerdict checkSequence(ProducerBatch batch) {
+        SequenceVerdict verdict = producers.checkSequence(batch);
+        return verdict instanceof SequenceVerdict.Fenced ? ProducerStateEntry.checkUnknownProducer(batch) : verdict;
     }
 
     /** A marker is appended even if the producer has no records here, because one may still be in flight. */

@@ -15,6 +15,10 @@ record TransactionalProducer(
     static final TransactionalProducer UNKNOWN = new TransactionalProducer((short) 0, 0, -1, -1, -1, 0);
     static final int BYTES = 2 + 5 * 8;
 
+    boolean isKnown() {
+        return lastOffset >= 0;
+    }
+
     boolean isOpen() {
         return firstOffset >= 0;
     }

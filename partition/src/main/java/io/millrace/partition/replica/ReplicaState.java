@@ -157,7 +157,7 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
         long stable = transactions()
                 .map(index -> index.lastStableOffset(highWatermark))
                 .orElse(0L);
-        // A follower can learn the log start offset from a snapshot before it has the markers that preceded the change.
+        // A snapshot or a full disk can move a follower's log start offset into a transaction whose marker it lacks.
         return Math.max(stable, Math.min(logStartOffset(), highWatermark));
     }
 

@@ -26,7 +26,7 @@ import java.util.Optional;
  * The part of a replica that advances the log start offset, for retention and for DeleteRecords (decision 014).
  *
  * <p>The leader replicates each new offset as an entry. When the entry is committed, the records before that offset are
- * no longer readable. Each replica then deletes the segments that hold only such records. The offset never passes
+ * no longer readable. Each replica then deletes the segments that hold only such records. The leader never passes
  * the last stable offset, so a transaction loses no records while it is open.
  */
 final class RetentionEnforcer {
@@ -84,10 +84,12 @@ final class RetentionEnforcer {
                     .compacted()
                     .map(file -> file.withSegments(segments, state.logStartOffset()))
                     .orElse(segments);
+            // Such a follower cannot receive a marker either, so it must not wait for a transaction to end.
+            long offsetMax = state.isServing() ? state.lastStableOffset() : Long.MAX_VALUE;
             state.spec()
                     .retention()
                     .lastDeletableIndex(stored, state.offsets().commitIndex(), check.nowMillis())
-                    .ifPresent(index -> expire(Math.min(offsetAfter(stored, index), state.lastStableOffset())));
+                    .ifPresent(index -> expire(Math.min(offsetAfter(stored, index), offsetMax)));
         }
         rollIfDue(segments.get(segments.size() - 1), check.nowMillis());
         deleteSegments();

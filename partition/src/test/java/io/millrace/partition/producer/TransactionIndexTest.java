@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.stream.LongStream;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -155,6 +156,19 @@ class TransactionIndexTest {
     }
 
     @Example
+    void batchOutsideATransactionCannotFenceATransactionalProducer() {
+        ProducerBatch forged = new ProducerBatch(7, Short.MAX_VALUE, 0, 1);
+        state.onAppended(
+                new LogUpdate.Records(++index, 1, offset, 1, List.of(new Digest.SequencedBatch(forged, offset++, 0))));
+
+        assertThat(write(7, 0, 1, 0)).isInstanceOf(WriteVerdict.Append.class);
+        assertThat(write(7, 0, 1, 0)).isEqualTo(new WriteVerdict.AlreadyWritten(1, true, List.of()));
+        end(new TransactionMarker(7, EPOCH, 1, true));
+        assertThat(state.propose(Optional.of(forged), 1, List.of(), offset, 0)).isEqualTo(ENDED);
+        assertThat(write(7, 0, 2, 1)).isInstanceOf(WriteVerdict.Append.class);
+    }
+
+    @Example
     void resolutionEndsOnlyTheExpectedTransactionAndKeepsTheNumber() {
         end(new TransactionMarker(7, EPOCH, 4, true));
         write(7, 0, 5, 0);
@@ -198,6 +212,7 @@ class TransactionIndexTest {
         assertThat(write(0, 0, 1, 1)).isInstanceOf(WriteVerdict.Append.class);
 
         state = new ProducerState(Optional.empty());
+        write(9, 0, 1, 0);
         for (int number = 1; number <= TransactionIndex.ABORTED_MAX; number++) {
             submit(new Write(7, EPOCH, offset, offset), number, Optional.empty());
             end(new TransactionMarker(7, EPOCH, number, false));
@@ -205,10 +220,14 @@ class TransactionIndexTest {
         assertThat(write(8, 0, 1, 0))
                 .isEqualTo(new WriteVerdict.Rejected(
                         new SequenceVerdict.TooManyTransactions(true, TransactionIndex.ABORTED_MAX)));
+        end(new TransactionMarker(9, EPOCH, 1, true));
         AbortedTransactions view = state.transactions().aborted(0, offset);
+        // The long transaction overlaps all aborts. With a scan for each offset, this would take hours.
+        assertThat(LongStream.range(0, offset).noneMatch(at -> view.contains(9, at)))
+                .isTrue();
         state.advanceLogStartOffset(offset);
         assertThat(write(8, 0, 1, 0)).isInstanceOf(WriteVerdict.Append.class);
-        assertThat(view.contains(7, offset - 3)).as("a view is immutable").isTrue();
+        assertThat(view.contains(7, offset - 4)).as("a view is immutable").isTrue();
     }
 
     private WriteVerdict write(long producer, int epoch, long number, int sequence) {

@@ -59,6 +59,7 @@ class CommittedReadsTest {
     private final Map<Long, Long> numbers = new HashMap<>(Map.of(A, 1L, B, 1L));
 
     private volatile DiskSpace spaceOfLeader = DiskSpace.NORMAL;
+    private volatile DiskSpace spaceOfFollowers = DiskSpace.NORMAL;
     private volatile int leader;
     private long timestampMillis = 1_000;
 
@@ -212,6 +213,45 @@ class CommittedReadsTest {
     }
 
     @Test
+    void markerIsWrittenWhenTheDiskReserveIsReached() {
+        try (ReplicaGroup group = group(1)) {
+            write(group, A, "a=0");
+            spaceOfLeader = DiskSpace.LOW;
+            assertThat(group.produce(group.replica(1), "p")).isInstanceOf(PartitionReply.DiskFull.class);
+
+            end(group, A, true);
+
+            assertThat(read(group, 1, 0, COMMITTED)).containsExactly("0:a=0");
+        }
+    }
+
+    @Test
+    void followerThatCannotStoreTheMarkerStillAppliesRetention() {
+        try (ReplicaGroup group = group(1, 2, 3)) {
+            int follower = leader % 3 + 1;
+            group.changeAndOpen(new Retention(1_000, Retention.UNLIMITED));
+            write(group, A, "a=0");
+            plain(group, "p=1");
+            awaitHighWatermark(group, follower, 2);
+            spaceOfFollowers = DiskSpace.EXHAUSTED;
+            await(() -> {
+                group.raft(follower).tell(RaftCommand.RollSegment.INSTANCE);
+                group.replica(follower).tell(new PartitionControl.ApplyRetention(1_000_000));
+                assertThat(group.status(follower).logStartOffset()).isEqualTo(2);
+            });
+            spaceOfFollowers = DiskSpace.NORMAL;
+
+            write(group, A, "a=2");
+            plain(group, "p=3");
+            awaitHighWatermark(group, follower, 4);
+            assertThat(read(group, follower, 2, COMMITTED)).isEmpty();
+            end(group, A, false);
+            awaitHighWatermark(group, follower, 5);
+            assertThat(read(group, follower, 2, COMMITTED)).containsExactly("3:p=3");
+        }
+    }
+
+    @Test
     void compactionReplacesAKeyOnlyWithACommittedRecord() {
         try (ReplicaGroup group = group(1)) {
             group.setCompaction(Optional.of(POLICY));
@@ -275,7 +315,7 @@ class CommittedReadsTest {
                 KIT,
                 broker -> Disk.in(
                         directory.resolve("broker-" + broker),
-                        () -> broker == leader ? spaceOfLeader : DiskSpace.NORMAL),
+                        () -> broker == leader ? spaceOfLeader : spaceOfFollowers),
                 ReplicaGroup.STABLE_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,

@@ -1,5 +1,6 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
@@ -77,7 +78,7 @@ final class SimulatedCleaner implements LogCleaner.Control {
         long stableIndex = world.behavior.cleanUpTo(shell.stableIndex(), shell.lastIndex());
         long logStartOffset = world.compaction.logStartOffset();
         log.compacted().deleteIfBelow(logStartOffset);
-        Optional<CleaningPlan> plan = CleaningPlan.of(log, policy, stableIndex, logStartOffset, nowMillis());
+        Optional<CleaningPlan> plan = CleaningPlan.of(log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis());
         if (plan.isPresent()) {
             batchesUntilYield = random.nextInt(4) == 0 ? 1 + random.nextInt(20) : -1;
             if (world.behavior.truncatesBeforeCleaning()) {

@@ -27,12 +27,6 @@ public record CleaningPlan(
      */
     private static final long ROUND_BYTES = 256 << 20;
 
-    /** Returns the round that is due in a log without transactions, if any. */
-    public static Optional<CleaningPlan> of(
-            SegmentedLog log, CompactionPolicy policy, long stableIndex, long logStartOffset, long nowMillis) {
-        return of(log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis);
-    }
-
     /**
      * Returns the round that is due, if any. Like Kafka, it cleans only sealed segments.
      *

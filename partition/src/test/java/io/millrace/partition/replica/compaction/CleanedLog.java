@@ -2,6 +2,7 @@ package io.millrace.partition.replica.compaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.SegmentedLog;
@@ -109,7 +110,7 @@ public final class CleanedLog implements LogCleaner.Control {
     }
 
     Optional<CleaningPlan> plan() {
-        return CleaningPlan.of(log, policy, stableIndex, logStartOffset, nowMillis);
+        return CleaningPlan.of(log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis);
     }
 
     /** Runs a round if one is due, and truncates the Raft log. Returns whether it installed a file. */
