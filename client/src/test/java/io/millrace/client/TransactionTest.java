@@ -266,6 +266,32 @@ class TransactionTest {
     }
 
     @Test
+    void processorRetriesWhenTheHandlerWaitsForARecordThatAnotherFailureHasCancelled() {
+        writeInput("a");
+        List<Long> seen = new ArrayList<>();
+        TransactionalProcessor processor = fixture.client.transactionalProcessor("p", MANUAL, List.of("input"));
+
+        processor.run((records, transaction) -> {
+            seen.add(records.get(0).offset());
+            if (seen.size() == 1) {
+                CompletableFuture<Boolean> bothSent = new CompletableFuture<>();
+                cluster.nextProduce(append -> {
+                    bothSent.join();
+                    throw FakeCluster.error(
+                            Status.Code.UNAVAILABLE, ErrorReason.OUTCOME_UNKNOWN, Duration.ofHours(1), Map.of());
+                });
+                send(transaction, "fails");
+                CompletableFuture<RecordMetadata> cancelled = transaction.send(record("waits behind it"));
+                bothSent.complete(true);
+                cancelled.join();
+            }
+            processor.stop();
+        });
+
+        assertThat(seen).containsExactly(0L, 0L);
+    }
+
+    @Test
     void processorAbortsAndThrowsTheHandlersException() {
         writeInput("a");
         TransactionalProcessor processor =

@@ -76,8 +76,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         }
         running.lock();
         try {
-            // Abort a predecessor's transaction first. Its pending offsets would block the consumer until they time
-            // out.
+            // Abort a predecessor's transaction first, because its pending offsets would block the consumer.
             while (!stopped && !attempt(producer::initTransactions)) {
                 backOff();
             }

@@ -266,7 +266,7 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
     public void inTransaction(Consumer<TransactionalProducer> action) {
         beginTransaction();
         try {
-            action.accept(this);
+            run(action);
             commitTransaction();
         } catch (Throwable thrown) {
             synchronized (this) {
@@ -283,6 +283,19 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
                 throw notCommitted(failure);
             }
             throw thrown;
+        }
+    }
+
+    /** A failed write cancels the other records with CLOSED. If the action throws that error, report the failure. */
+    private void run(Consumer<TransactionalProducer> action) {
+        TransactionWrites writes = writes();
+        try {
+            action.accept(this);
+        } catch (RuntimeException e) {
+            if (fatal == null && Futures.unwrap(e).errorCode() == ErrorCode.CLOSED) {
+                writes.throwIfFailed();
+            }
+            throw e;
         }
     }
 

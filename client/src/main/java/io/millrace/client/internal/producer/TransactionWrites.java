@@ -159,7 +159,7 @@ final class TransactionWrites {
         }
     }
 
-    private synchronized void throwIfFailed() {
+    synchronized void throwIfFailed() {
         if (failure == null) {
             return;
         }
