@@ -27,7 +27,7 @@ public interface Admin {
     /** The replication factor that lets the cluster choose: 3, or the number of brokers if there are fewer. */
     int REPLICATION_FACTOR_DEFAULT = 0;
 
-    /** The offset that makes {@link #deleteRecords} delete all committed records. */
+    /** The offset that makes {@link #deleteRecords} delete all records before the last stable offset. */
     long HIGH_WATERMARK = -1;
 
     /**
@@ -153,8 +153,8 @@ public interface Admin {
      * @param partition the partition number
      * @param beforeOffset the first offset to keep, or {@link #HIGH_WATERMARK}
      * @return the log start offset after the change, which never decreases
-     * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, OFFSET_OUT_OF_RANGE if the offset is above the high
-     *     watermark, POLICY_VIOLATION if the topic's cleanup.policy is only compact, NO_LEADER, or a common error
+     * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, OFFSET_OUT_OF_RANGE if the offset is above the last
+     *     stable offset, POLICY_VIOLATION if the topic's cleanup.policy is only compact, NO_LEADER, or a common error
      */
     long deleteRecords(String topic, int partition, long beforeOffset);
 

@@ -78,7 +78,8 @@ final class SimulatedCleaner implements LogCleaner.Control {
         long stableIndex = world.behavior.cleanUpTo(shell.stableIndex(), shell.lastIndex());
         long logStartOffset = world.compaction.logStartOffset();
         log.compacted().deleteIfBelow(logStartOffset);
-        Optional<CleaningPlan> plan = CleaningPlan.of(log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis());
+        Optional<CleaningPlan> plan = CleaningPlan.of(
+                log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis());
         if (plan.isPresent()) {
             batchesUntilYield = random.nextInt(4) == 0 ? 1 + random.nextInt(20) : -1;
             if (world.behavior.truncatesBeforeCleaning()) {

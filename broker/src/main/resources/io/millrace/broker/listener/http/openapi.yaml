@@ -407,7 +407,7 @@ paths:
               properties:
                 topic: {type: string}
                 partition: {type: integer}
-                beforeOffset: {type: integer, format: int64, description: -1 selects the high watermark}
+                beforeOffset: {type: integer, format: int64, description: -1 selects the last stable offset}
             example: {topic: orders, partition: 0, beforeOffset: 1000}
       responses:
         "200":

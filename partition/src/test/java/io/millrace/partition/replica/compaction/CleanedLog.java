@@ -110,7 +110,8 @@ public final class CleanedLog implements LogCleaner.Control {
     }
 
     Optional<CleaningPlan> plan() {
-        return CleaningPlan.of(log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis);
+        return CleaningPlan.of(
+                log, policy, stableIndex, logStartOffset, Long.MAX_VALUE, AbortedTransactions.NONE, nowMillis);
     }
 
     /** Runs a round if one is due, and truncates the Raft log. Returns whether it installed a file. */
