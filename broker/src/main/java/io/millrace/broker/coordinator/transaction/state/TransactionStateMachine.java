@@ -271,6 +271,9 @@ public final class TransactionStateMachine
             TransactionOutcome outcome = state.outcomeOf(end.producer()).orElse(null);
             if (outcome == null) {
                 return isCurrent ? invalid(id, "no transaction is open") : rejected(new ApiError.TransactionFenced(id));
+            } else if (end.commit() && !end.bumpEpoch() && !isCurrent && outcome != TransactionOutcome.COMMITTED) {
+                // The epoch was shared. This may be a repeated commit, and a late add opened the aborted transaction.
+                return rejected(new ApiError.TransactionFenced(id));
             } else if (outcome == TransactionOutcome.ABORTED_BY_FENCING
                     || end.commit() != (outcome == TransactionOutcome.COMMITTED)) {
                 return rejectEnded(id, outcome);

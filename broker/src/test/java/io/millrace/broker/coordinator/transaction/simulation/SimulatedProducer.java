@@ -28,8 +28,8 @@ import java.util.function.Function;
 final class SimulatedProducer {
     enum Protocol {
         /**
-         * Kafka's protocol before KIP-890. Its transactions share an epoch, so no coordinator can recognize a late EndTxn
-         * or a late verification. These two arrive in time or not at all.
+         * Kafka's protocol before KIP-890. Its transactions share an epoch, so no coordinator can recognize a late
+         * EndTxn or a late verification. These two arrive in time or not at all.
          */
         V1,
         /** An epoch for each transaction, and batches with sequence numbers. */
@@ -286,8 +286,8 @@ final class SimulatedProducer {
         }
 
         /**
-         * Aborts, or starts a new epoch (KIP-360). A V1 producer that aborts keeps its epoch while writes are in flight,
-         * and may use their sequence numbers again (Kafka pitfall 13).
+         * Aborts, or starts a new epoch (KIP-360). A V1 producer that aborts keeps its epoch while writes are in
+         * flight, and may use their sequence numbers again (Kafka pitfall 13).
          */
         private void fail() {
             if (ending) {

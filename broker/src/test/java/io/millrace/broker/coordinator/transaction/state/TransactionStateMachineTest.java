@@ -197,6 +197,17 @@ class TransactionStateMachineTest {
         }
     }
 
+    /** Found by the simulator: the timeout of a transaction that a late add had opened hid the earlier commit. */
+    @Test
+    void repeatedCommitInASharedEpochIsNotReportedAsAborted() {
+        open();
+        endV1(0, true);
+        writeMarkers();
+        assertThat(add(0, A)).isEqualTo(added(2));
+        advance(TIMEOUT);
+        assertThat(endV1(0, true)).isEqualTo(FENCED);
+    }
+
     /** Found by the simulator: a deposed coordinator let the next transaction's writes join a committed one. */
     @Test
     void repeatedAddWaitsForAWriteOnlyIfTheEpochIsShared() {
@@ -350,8 +361,8 @@ class TransactionStateMachineTest {
         assertThat(markers).containsExactly(marker(1, 1, false));
         writeMarkers();
 
-        assertThat(List.of(add(0, A), verify(0, A), bumpEpoch ? end(0, true) : endV1(0, true)))
-                .containsOnly(aborted(Cause.TIMEOUT));
+        assertThat(List.of(add(0, A), verify(0, A))).containsOnly(aborted(Cause.TIMEOUT));
+        assertThat(bumpEpoch ? end(0, true) : endV1(0, true)).isEqualTo(bumpEpoch ? aborted(Cause.TIMEOUT) : FENCED);
         assertThat(bumpEpoch ? end(0, false) : endV1(0, false)).isEqualTo(next(1));
         assertThat(initFrom(0)).isEqualTo(initialized(1));
         assertThat(add(1, A)).isEqualTo(added(2));
