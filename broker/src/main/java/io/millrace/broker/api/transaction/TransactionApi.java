@@ -175,6 +175,8 @@ public final class TransactionApi {
         if (previous.isPresent() && !previous.get().transactionalId().equals(id)) {
             throw new ApiError.InvalidRequest("previous", "belongs to another transactional id").asException();
         }
+        // The coordinator stores this identity for a new id.
+        previous.ifPresent(it -> TransactionalProducer.checkIdentity(it.producerId(), it.epoch()));
         return coordinators
                 .init(id, timeoutMillis, previous.map(TransactionalProducer::identity), deadline(context))
                 .thenApply(identity -> TransactionalProducer.of(id, identity));

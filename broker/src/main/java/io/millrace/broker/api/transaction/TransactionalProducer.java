@@ -18,14 +18,18 @@ public record TransactionalProducer(String transactionalId, long producerId, sho
     public static TransactionalProducer of(Transaction transaction) {
         checkId(transaction.getTransactionalId());
         int epoch = transaction.getProducerEpoch();
-        if (transaction.getProducerId() < 0 || epoch < 0 || epoch > Short.MAX_VALUE) {
+        checkIdentity(transaction.getProducerId(), epoch);
+        return new TransactionalProducer(transaction.getTransactionalId(), transaction.getProducerId(), (short) epoch);
+    }
+
+    static void checkIdentity(long producerId, int epoch) {
+        if (producerId < 0 || epoch < 0 || epoch > Short.MAX_VALUE) {
             throw new ApiError.InvalidRequest(
                             "transaction",
-                            "has the invalid producer id " + transaction.getProducerId() + " or epoch " + epoch
+                            "has the invalid producer id " + producerId + " or epoch " + epoch
                                     + "; pass on the transaction that the broker has returned")
                     .asException();
         }
-        return new TransactionalProducer(transaction.getTransactionalId(), transaction.getProducerId(), (short) epoch);
     }
 
     /**

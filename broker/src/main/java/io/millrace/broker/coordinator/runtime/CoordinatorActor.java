@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -375,7 +376,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         for (StateChange.Completion<P> completion : change.completions()) {
             Deferred<P> waiting = removeDeferred(completion.waitKey());
             if (waiting != null) {
-                respond(waiting.caller(), completion.reply());
+                respond(waiting, completion.reply());
             }
         }
     }
@@ -427,11 +428,24 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     /** Responds after all pending records are committed, so that no client sees uncommitted state. */
     private void respond(Caller caller, P reply) {
+        respond(caller, reply, caller::respond);
+    }
+
+    /** A deferred command may have taken effect already, so the rejection of a later write does not apply to it. */
+    private void respond(Deferred<P> waiting, P reply) {
+        Caller caller = waiting.caller();
+        respond(
+                caller,
+                reply,
+                error -> caller.respond(waiting.repeatable() ? error : PartitionReply.OutcomeUnknown::new));
+    }
+
+    private void respond(Caller caller, P reply, Consumer<LongFunction<PartitionReply>> onFailure) {
         Payload response = type.messages().encodeReply(reply);
         writes.afterCommit(
                 response.sizeBytes(),
                 () -> caller.respond(id -> new PartitionReply.Coordinated(id, response)),
-                caller::respond);
+                onFailure);
     }
 
     private void defer(Caller caller, P fallback, Decision.Deferral deferral, long callerWaitMillis) {
@@ -449,7 +463,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private void endWait(Object waitKey) {
         Deferred<P> waiting = removeDeferred(waitKey);
         if (waiting != null) {
-            respond(waiting.caller(), waiting.fallback());
+            respond(waiting, waiting.fallback());
         }
     }
 

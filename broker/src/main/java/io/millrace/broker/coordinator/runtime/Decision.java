@@ -15,7 +15,8 @@ public record Decision<R, P>(StateChange<R, P> change, P reply, Optional<Deferra
      * many requests wait already. The caller's own limit on the wait also applies.
      *
      * @param waitKey a value with {@code equals} and {@code hashCode} that identifies what the request waits for
-     * @param repeatable whether the command goes to the next coordinator if this one stops; otherwise it fails at once
+     * @param repeatable whether the command goes to the next coordinator if this one stops; otherwise its outcome is
+     *     reported as unknown
      */
     public record Deferral(Object waitKey, long waitMillisMax, boolean repeatable) {
         public Deferral(Object waitKey, long waitMillisMax) {

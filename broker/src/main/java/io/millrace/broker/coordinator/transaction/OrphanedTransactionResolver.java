@@ -44,8 +44,12 @@ public final class OrphanedTransactionResolver {
     /** The limit on the partitions, and on the transactions, of one check. A random selection prevents starvation. */
     private static final int CHECKED_MAX = 500;
 
-    /** @param resolve takes whether to commit and the deadline, and ends the transaction if it is unchanged */
-    private record Suspect(Participation participation, BiFunction<Boolean, Long, CompletionStage<?>> resolve) {}
+    /**
+     * An open transaction that may be an orphan.
+     *
+     * @param resolve takes whether to commit and the deadline, and ends the transaction if it is unchanged
+     */
+    private record Candidate(Participation participation, BiFunction<Boolean, Long, CompletionStage<?>> resolve) {}
 
     private final LedPartitions partitions;
     private final Predicate<PartitionKey> isLedLocally;
@@ -82,7 +86,7 @@ public final class OrphanedTransactionResolver {
     public void check() {
         if (running.compareAndSet(false, true)) {
             var unused = CompletableFuture.completedFuture(gateway.nowMillis() + TIMEOUT_MILLIS)
-                    .thenCompose(deadline -> findSuspects(deadline).thenCompose(found -> resolve(found, deadline)))
+                    .thenCompose(deadline -> findCandidates(deadline).thenCompose(found -> resolve(found, deadline)))
                     .whenComplete((done, thrown) -> {
                         running.set(false);
                         if (thrown != null) {
@@ -92,7 +96,7 @@ public final class OrphanedTransactionResolver {
         }
     }
 
-    private CompletionStage<List<Suspect>> findSuspects(long deadline) {
+    private CompletionStage<List<Candidate>> findCandidates(long deadline) {
         Map<PartitionTarget, Long> offsets = new HashMap<>();
         List<PartitionTarget> stalled = new ArrayList<>();
         partitions.forEach((replica, meter) -> {
@@ -106,10 +110,10 @@ public final class OrphanedTransactionResolver {
             }
         });
         previousOffsets = offsets;
-        CompletionStage<List<Suspect>> all = suspectsInGroups(deadline).exceptionally(thrown -> List.of());
+        CompletionStage<List<Candidate>> all = candidatesInGroups(deadline).exceptionally(thrown -> List.of());
         for (PartitionTarget target : sample(stalled)) {
-            all = all.thenCombine(suspectsIn(target, deadline).exceptionally(thrown -> List.of()), (some, more) -> {
-                List<Suspect> both = new ArrayList<>(some);
+            all = all.thenCombine(candidatesIn(target, deadline).exceptionally(thrown -> List.of()), (some, more) -> {
+                List<Candidate> both = new ArrayList<>(some);
                 both.addAll(more);
                 return sample(both);
             });
@@ -117,7 +121,7 @@ public final class OrphanedTransactionResolver {
         return all;
     }
 
-    private CompletionStage<List<Suspect>> suspectsIn(PartitionTarget target, long deadline) {
+    private CompletionStage<List<Candidate>> candidatesIn(PartitionTarget target, long deadline) {
         return gateway.send(target, new PartitionRequest.DescribeProducers(), deadline)
                 .response()
                 .thenApply(reply -> ((PartitionReply.Producers) reply)
@@ -128,7 +132,7 @@ public final class OrphanedTransactionResolver {
                                         producer.epoch(),
                                         producer.openFirstOffset(),
                                         producer.openLastOffset()))
-                                .map(open -> new Suspect(
+                                .map(open -> new Candidate(
                                         new Participation(
                                                 new ProducerIdentity(open.producerId(), open.epoch()),
                                                 Participants.ofPartition(target.key())),
@@ -143,14 +147,14 @@ public final class OrphanedTransactionResolver {
                 .thenRun(() -> report(commit, open.producerId(), target + " from offset " + open.firstOffset()));
     }
 
-    private CompletionStage<List<Suspect>> suspectsInGroups(long deadline) {
+    private CompletionStage<List<Candidate>> candidatesInGroups(long deadline) {
         return groups.pendingTransactions(isLedLocally, deadline).thenApply(pending -> {
             List<PendingTransaction> stalled =
                     pending.stream().filter(previousPending::contains).toList();
             previousPending = new HashSet<>(pending);
             // A group does not know the epoch, so its orphans are always aborted.
             return sample(stalled).stream()
-                    .map(each -> new Suspect(
+                    .map(each -> new Candidate(
                             new Participation(
                                     new ProducerIdentity(each.producerId(), (short) -1),
                                     Participants.ofGroup(each.group())),
@@ -175,18 +179,19 @@ public final class OrphanedTransactionResolver {
                                         false, orphan.producerId(), "group " + ClientText.escape(orphan.group()))));
     }
 
-    private CompletionStage<Void> resolve(List<Suspect> suspects, long deadline) {
-        if (suspects.isEmpty()) {
+    private CompletionStage<Void> resolve(List<Candidate> candidates, long deadline) {
+        if (candidates.isEmpty()) {
             return CompletableFuture.completedFuture(null);
         }
         return transactions
-                .statusesOf(suspects.stream().map(Suspect::participation).toList(), deadline)
+                .statusesOf(candidates.stream().map(Candidate::participation).toList(), deadline)
                 .thenCompose(statuses -> {
                     List<CompletableFuture<?>> ended = new ArrayList<>();
-                    for (int i = 0; i < suspects.size(); i++) {
+                    for (int i = 0; i < candidates.size(); i++) {
                         if (statuses.get(i) != Participation.Status.IN_PROGRESS) {
                             boolean commit = statuses.get(i) == Participation.Status.COMMITTED;
-                            ended.add(suspects.get(i)
+                            ended.add(candidates
+                                    .get(i)
                                     .resolve()
                                     .apply(commit, deadline)
                                     .toCompletableFuture());

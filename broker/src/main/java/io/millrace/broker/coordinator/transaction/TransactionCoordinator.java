@@ -13,6 +13,7 @@ import io.millrace.broker.coordinator.transaction.state.TransactionReply;
 import io.millrace.broker.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.broker.coordinator.transaction.state.TransactionTable;
 import io.millrace.broker.error.ApiError;
+import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
@@ -21,10 +22,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The definition of the transaction coordinator for the coordinator runtime. Thread-safe. */
 public final class TransactionCoordinator
         implements CoordinatorType<TransactionCommand, TransactionRecord, TransactionReply> {
+    private static final Logger LOG = LoggerFactory.getLogger(TransactionCoordinator.class);
+    private static final int LOGGED_IDS_MAX = 100;
     private static final TransactionRecordCodec RECORDS = new TransactionRecordCodec();
 
     private final TransactionStateMachine.Limits limits;
@@ -96,12 +101,24 @@ public final class TransactionCoordinator
 
             @Override
             public TransactionStateMachine finish(long nowMillis) {
+                logDamagedIds(table);
                 TransactionStateMachine machine =
                         new TransactionStateMachine(table, limits, brokerId, nowMillis, wallMillis.getAsLong());
                 loaded.add(machine);
                 return machine;
             }
         };
+    }
+
+    /** The runtime logs a malformed record only until a checkpoint replaces it, but the id stays damaged. */
+    private static void logDamagedIds(TransactionTable table) {
+        table.all().entrySet().stream()
+                .filter(entry -> entry.getValue().damaged())
+                .limit(LOGGED_IDS_MAX)
+                .forEach(entry -> LOG.error(
+                        "The stored state of transactional id '{}' is damaged. Its requests fail, and no broker ends"
+                                + " orphaned transactions, until you reset it with `millrace transaction abort`",
+                        ClientText.escape(entry.getKey())));
     }
 
     @Override

@@ -279,6 +279,28 @@ class CoordinatorActorTest {
         expectResponse(b, "fallback");
     }
 
+    /** A transaction's commit waits like this. DiskFull would mean that it had no effect. */
+    @Test
+    void deferredCommandThatTookEffectIsNotRejectedWithALaterWrite() {
+        start();
+        long completed = send(new KeyValueCoordinator.PutAndAwait("a"));
+        commit(expectWrite());
+        long expired = send(new KeyValueCoordinator.PutAndAwait("b"));
+        commit(expectWrite());
+        long put = put("a", "1");
+        PartitionCommand.Produce write = expectWrite().produce();
+        advance(5_000);
+        expectIdle();
+
+        write.replyTo().tell(new PartitionReply.DiskFull(write.requestId()));
+
+        assertThat(client.receiveSeveralMessages(3))
+                .containsExactly(
+                        new PartitionReply.OutcomeUnknown(completed),
+                        new PartitionReply.DiskFull(put),
+                        new PartitionReply.OutcomeUnknown(expired));
+    }
+
     @Test
     void deferredRequestIsRedirectedWhenTheCoordinatorStops() {
         start();

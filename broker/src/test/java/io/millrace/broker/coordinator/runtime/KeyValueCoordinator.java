@@ -30,6 +30,9 @@ final class KeyValueCoordinator
     /** Waits for the next value of a key. */
     record Await(String key) implements Command {}
 
+    /** Stores {@code pending}, and waits for the next value. It must not be repeated. */
+    record PutAndAwait(String key) implements Command {}
+
     /** Clears the state, and then throws. */
     record Crash() implements Command {}
 
@@ -136,6 +139,13 @@ final class KeyValueCoordinator
                         new StateChange<>(List.of(pending), List.of(), List.of(new Finish(start.key()))),
                         new Value(""),
                         Optional.empty());
+            } else if (command instanceof PutAndAwait await) {
+                Pair pending = new Pair(await.key(), "pending");
+                replay(pending);
+                return new Decision<>(
+                        new StateChange<>(List.of(pending), List.of()),
+                        new Value("fallback"),
+                        Optional.of(new Decision.Deferral(await.key(), 60_000, false)));
             } else if (command instanceof Get get) {
                 return new Decision<>(
                         StateChange.none(), new Value(values.getOrDefault(get.key(), "")), Optional.empty());

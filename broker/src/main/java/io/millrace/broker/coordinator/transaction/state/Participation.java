@@ -7,7 +7,7 @@ import java.util.Map;
 
 /** An open transaction as a participant knows it: by its producer, and without its transactional id. */
 public record Participation(ProducerIdentity producer, Participants participants) {
-    /** What a coordinator knows about a participation. Among several coordinators, the latest constant applies. */
+    /** What a coordinator knows about a participation. If coordinators differ, the status declared last wins. */
     public enum Status {
         UNKNOWN,
         /** The producer committed a transaction that had this epoch to itself, and no marker is outstanding. */

@@ -466,7 +466,7 @@ public final class TransactionStateMachine
         records.add(record);
     }
 
-    /** Starts what a state calls for: its timeout, its markers or its expiration. A damaged id waits for an operator. */
+    /** Schedules the timeout, sends the markers or schedules the expiration. Does none of these for a damaged id. */
     private void track(String id, TransactionMetadata state) {
         long startMillis = state.transaction().startedAtMillis() - wallOffsetMillis;
         if (state.status().isInProgress()) {

@@ -444,6 +444,22 @@ class TransactionStateMachineTest {
         assertThat(markers).isEmpty();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void emptyTransactionDoesNotChangeTheOutcomeOfOneThatIsCompleting(boolean commit) {
+        open();
+        end(0, commit);
+        assertThat(end(1, !commit)).isEqualTo(next(2));
+        failOver(0);
+
+        assertThat(markers).containsExactly(marker(1, 1, commit));
+        assertThat(end(1, !commit)).isEqualTo(next(2));
+        assertThat(end(0, commit)).as("the outcome is unknown").isEqualTo(FENCED);
+        assertThat(add(2, A)).isEqualTo(CONCURRENT);
+        writeMarkers();
+        assertThat(completed.values()).containsExactly(added(2));
+    }
+
     @Test
     void operatorAbortsOnlyAnOpenTransaction() {
         TransactionCommand abort = new TransactionCommand.ForceAbort(ID, NO_SPARE);
@@ -474,6 +490,15 @@ class TransactionStateMachineTest {
         verify(0, A);
         initFrom(5);
         assertThat(log.subList(written, log.size())).hasSize(4).containsOnly(new TransactionRecord.Barrier(ID));
+    }
+
+    /** Otherwise a deposed coordinator could report a transaction that its successor has opened as an orphan. */
+    @Test
+    void orphanCheckGetsAResponseOnlyAfterAWrite() {
+        var check = new TransactionCommand.CheckParticipations(List.of(new Participation(epoch(0), A)));
+
+        assertThat(send(check)).isEqualTo(new TransactionReply.Checked(List.of(Participation.Status.UNKNOWN)));
+        assertThat(log).singleElement().isInstanceOf(TransactionRecord.Barrier.class);
     }
 
     private void openAtTheLastEpoch() {

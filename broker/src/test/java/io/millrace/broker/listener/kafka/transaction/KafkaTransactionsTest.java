@@ -161,7 +161,7 @@ class KafkaTransactionsTest {
         assertThat(committed(0)).containsExactly("new");
     }
 
-    /** A timeout has the same effect. These are the two exceptions from which Kafka Streams recovers. */
+    /** These are the two exceptions from which Kafka Streams recovers. */
     @Test
     void producerLearnsThatTheBrokerHasAbortedItsTransaction() throws Exception {
         try (var producer = transactionalProducer()) {
@@ -176,6 +176,26 @@ class KafkaTransactionsTest {
             assertThatThrownBy(producer::commitTransaction).isInstanceOf(ProducerFencedException.class);
         }
         assertThat(committed(0)).containsExactly("second");
+    }
+
+    @Test
+    void producerContinuesAfterATimeout() throws Exception {
+        try (var producer = producer(Map.of("transactional.id", name, "transaction.timeout.ms", "1"))) {
+            producer.initTransactions();
+            for (int i = 0; i < 2; i++) {
+                producer.beginTransaction();
+                assertThatThrownBy(() -> {
+                            while (true) {
+                                send(producer, 0, "late");
+                            }
+                        })
+                        .hasCauseInstanceOf(InvalidProducerEpochException.class);
+                producer.abortTransaction();
+            }
+            producer.beginTransaction();
+            producer.commitTransaction();
+        }
+        assertThat(committed(0)).isEmpty();
     }
 
     @Test
@@ -335,6 +355,11 @@ class KafkaTransactionsTest {
         }
         assertThat(initError(init().setTransactionalId(""), 5)).isEqualTo(Errors.INVALID_REQUEST);
         assertThat(initError(init().setProducerId(1), 5)).isEqualTo(Errors.INVALID_REQUEST);
+        assertThat(initError(init().setProducerId(1).setProducerEpoch((short) -2), 5))
+                .as("the coordinator would store this epoch, and fail to load it")
+                .isEqualTo(Errors.INVALID_REQUEST);
+        assertThat(initError(init().setProducerId(-2).setProducerEpoch((short) 0), 5))
+                .isEqualTo(Errors.INVALID_REQUEST);
         assertThat(new OldProducer(1, (short) 0).end(3, true)).isEqualTo(Errors.INVALID_PRODUCER_ID_MAPPING);
     }
 
