@@ -139,7 +139,7 @@ final class Chaos implements AutoCloseable {
             if (kafka) {
                 kafkaClients.start(BROKERS);
             }
-            transfers.ifPresent(Transfers::awaitRunning);
+            transfers.ifPresent(Transfers::startInput); // last, so that it does not slow the start of the clients
             startNanos = System.nanoTime();
             load.start(recordsPerSecond);
             if (caFile.isPresent()) {

@@ -64,12 +64,12 @@ final class KafkaTransactions implements AutoCloseable {
                 file("security.properties"),
                 caFile.map(LoadUser::kafkaProperties).orElse(""));
         startStreams(PROCESS);
-        startStreams(RUN);
         startCopier();
     }
 
-    /** Waits until both tools have written records, so that faults hit their transactions. */
-    void awaitRunning() {
+    /** Starts the input of StreamsEosTest, and waits until both tools have written records. */
+    void startInput() {
+        startStreams(RUN);
         for (String topic : List.of(COPY, "echo")) {
             ProcessCluster.await(
                     "Kafka's tools write to " + topic, () -> Transfers.highWatermark(client, topic, 0) > 0);

@@ -66,7 +66,7 @@ final class Transfers implements AutoCloseable {
         this.random = new Random(seed);
     }
 
-    /** Creates the topics and starts all clients. */
+    /** Creates the topics and starts the clients that process the input. */
     void start(int replicationFactor) throws IOException, InterruptedException {
         client.admin().createTopic(REQUESTS, PARTITIONS, replicationFactor);
         client.admin().createTopic(LEDGER, PARTITIONS, replicationFactor);
@@ -82,14 +82,15 @@ final class Transfers implements AutoCloseable {
         if (kafka.isPresent()) {
             kafka.get().start(replicationFactor);
         }
+    }
+
+    /** Starts the input, and waits until transactions are running. */
+    void startInput() {
         requester.start();
         IntStream.range(0, PARTITIONS)
                 .forEach(partition -> new Thread(() -> readLive(partition), "ledger-reader-" + partition).start());
-    }
-
-    void awaitRunning() {
+        kafka.ifPresent(KafkaTransactions::startInput);
         ProcessCluster.await("a transfer is applied", () -> !live.isEmpty());
-        kafka.ifPresent(KafkaTransactions::awaitRunning);
     }
 
     /** See {@link TransferWorkers#supervise}. */
