@@ -5,7 +5,7 @@ import io.millrace.protocol.v1.DescribeTransactionRequest;
 import io.millrace.protocol.v1.ListTransactionsRequest;
 import java.util.List;
 
-/** The read-only endpoints about transactions. The forced abort is in {@link JsonActions}. */
+/** The read-only endpoints about transactions. The abort action is in {@link JsonActions}. */
 final class TransactionEndpoints {
     private TransactionEndpoints() {}
 

@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * The properties of transactions. It compares what the producers did and were told with what the consumers see, and
+ * The properties of transactions. It compares the producers' requests and responses with what the consumers see, and
  * knows nothing of markers, epochs or transaction numbers.
  */
 final class TransactionChecker {
