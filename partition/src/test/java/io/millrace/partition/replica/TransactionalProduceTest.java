@@ -69,6 +69,7 @@ class TransactionalProduceTest {
 
             group.addedReplicas = 1; // the minimum is capped at the number of replicas
             group.reconfigureMinInSync(2);
+            group.status(1); // the response proves that the replica has the new settings
             assertThat(write(leader, 7, 2, 2, "c")).isInstanceOf(PartitionReply.NotEnoughReplicas.class);
             assertThat(abort(leader, 7, 2)).isEqualTo(new Produced(0, 3, 1, false));
         }
