@@ -67,15 +67,14 @@ class ReadHandlerTest {
     }
 
     /**
-     * Returns a follower once it knows the leader. The leader can be elected without it, and until it learns of that it
-     * rejects waiting reads.
+     * Returns a follower once it serves reads. The leader can be elected and commit without it, and it redirects reads
+     * until it has learned the commit index and replayed its log.
      */
-    private static int awaitFollower(LeaderObserved leader, ReplicaGroup group) {
-        int leaderId = leader.replica().brokerId();
-        int follower = leaderId % 3 + 1;
-        kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
-                        group.status(follower).leader())
-                .isEqualTo(leaderId));
+    private int awaitFollower(LeaderObserved leader, ReplicaGroup group) {
+        int follower = leader.replica().brokerId() % 3 + 1;
+        kit.createTestProbe()
+                .awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
+                        .isInstanceOf(Fetched.class));
         return follower;
     }
 
