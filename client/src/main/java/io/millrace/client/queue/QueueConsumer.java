@@ -1,0 +1,84 @@
+package io.millrace.client.queue;
+
+import io.millrace.client.common.MillraceException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A member of a share group. Each message is leased to one member at a time, and is delivered at least once.
+ * Thread-safe.
+ *
+ * <pre>{@code
+ * try (QueueConsumer queue = client.queue("mailers", "emails")) {
+ *     queue.process(message -> send(message.record().value()));
+ * }
+ * }</pre>
+ *
+ * <p>The consumer requests messages only on demand, so a slow application leaves them to the other members. It renews
+ * leases and reconnects in the background. A permanent error, such as NOT_AUTHORIZED, fails all later calls.
+ */
+public interface QueueConsumer extends AutoCloseable {
+    /**
+     * Returns a future that completes when the subscription is live. The group then receives every message that is
+     * written afterwards, even if it starts at the end of its topics.
+     *
+     * @return a future, which fails with a {@link MillraceException} if the consumer cannot join the group within the
+     *     client's timeout
+     */
+    CompletableFuture<Void> ready();
+
+    /**
+     * Waits for messages. The caller must acknowledge, release or reject each one.
+     *
+     * @param messagesMax the maximum number of messages; at least 1
+     * @param timeout how long to wait for the first message
+     * @return the messages, or an empty list after the timeout
+     * @throws MillraceException CLOSED, INTERRUPTED or a permanent error
+     */
+    List<QueueMessage> receive(int messagesMax, Duration timeout);
+
+    /**
+     * Requests messages without blocking. Concurrent requests are served in order. Cancel the future to withdraw the
+     * request.
+     *
+     * @param messagesMax the maximum number of messages; at least 1
+     * @return a future of at least one message, which fails with CLOSED or a permanent error
+     */
+    CompletableFuture<List<QueueMessage>> receiveAsync(int messagesMax);
+
+    /**
+     * Runs the handler on {@link QueueSettings#workers} threads, and blocks until the consumer is closed. The consumer
+     * is also closed when this method throws.
+     *
+     * @param handler the handler; see {@link MessageHandler} for its outcomes
+     * @throws MillraceException as for {@link #processAsync}, or INTERRUPTED
+     * @throws IllegalStateException if the consumer already has a handler
+     */
+    void process(MessageHandler handler);
+
+    /**
+     * Runs the handler on {@link QueueSettings#workers} daemon threads, without blocking.
+     *
+     * @param handler the handler; see {@link MessageHandler} for its outcomes
+     * @return a future that completes when the consumer is closed. It fails after a permanent error, and with
+     *     INTERNAL_ERROR if the handler throws an {@link Error}
+     * @throws IllegalStateException if the consumer already has a handler
+     */
+    CompletableFuture<Void> processAsync(MessageHandler handler);
+
+    /**
+     * Starts to close the consumer; see {@link #close}.
+     *
+     * @return a future that completes when the consumer is closed, and never fails
+     */
+    CompletableFuture<Void> closeAsync();
+
+    /**
+     * Stops receiving, and waits up to {@link QueueSettings#shutdownTimeout} for running handlers. Then waits for the
+     * broker to confirm the acknowledgements, and leaves the group. Unsettled messages go to other members. If a handler
+     * calls this method, it returns without waiting.
+     */
+    @Override
+    void close();
+}

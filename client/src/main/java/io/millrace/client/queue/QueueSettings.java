@@ -1,0 +1,100 @@
+package io.millrace.client.queue;
+
+import io.millrace.client.internal.util.Durations;
+import java.time.Duration;
+
+/**
+ * The settings of one {@link QueueConsumer}. Ordering, leases and retries are settings of the group. Immutable.
+ *
+ * @param workers the number of handler threads; at least 1. Default: 1
+ * @param prefetch how many messages to request beyond the demand; at least 0. Prefetching increases throughput, but
+ *     withholds messages from other members. Default: 0
+ * @param inFlightMax the maximum number of leased messages; at least 1. A message counts until the broker confirms that
+ *     it is settled. Default: 1,000
+ * @param processingTimeout how long the application may hold a message; positive. The consumer renews the lease for
+ *     this long, and then releases the message. Default: 5 minutes
+ * @param shutdownTimeout how long closing waits for handlers before it interrupts them; not negative. Default: 30
+ *     seconds
+ */
+public record QueueSettings(
+        int workers, int prefetch, int inFlightMax, Duration processingTimeout, Duration shutdownTimeout) {
+    /** The default settings. */
+    public static final QueueSettings DEFAULT =
+            new QueueSettings(1, 0, 1000, Duration.ofMinutes(5), Duration.ofSeconds(30));
+
+    /**
+     * Creates validated settings.
+     *
+     * @param workers the number of handler threads
+     * @param prefetch how many messages to request beyond the demand
+     * @param inFlightMax the maximum number of leased messages
+     * @param processingTimeout how long the application may hold a message
+     * @param shutdownTimeout how long closing waits for handlers before it interrupts them
+     * @throws IllegalArgumentException if a value is out of range
+     */
+    public QueueSettings {
+        require(workers >= 1, "workers", workers, "be at least 1");
+        require(prefetch >= 0, "prefetch", prefetch, "not be negative");
+        require(inFlightMax >= 1, "inFlightMax", inFlightMax, "be at least 1");
+        require(processingTimeout.compareTo(Duration.ZERO) > 0, "processingTimeout", processingTimeout, "be positive");
+        require(!shutdownTimeout.isNegative(), "shutdownTimeout", shutdownTimeout, "not be negative");
+        processingTimeout = Durations.bounded(processingTimeout);
+        shutdownTimeout = Durations.bounded(shutdownTimeout);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #workers}.
+     *
+     * @param newWorkers the number of handler threads
+     * @return the modified copy
+     */
+    public QueueSettings withWorkers(int newWorkers) {
+        return new QueueSettings(newWorkers, prefetch, inFlightMax, processingTimeout, shutdownTimeout);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #prefetch}.
+     *
+     * @param newPrefetch how many messages to request beyond the demand
+     * @return the modified copy
+     */
+    public QueueSettings withPrefetch(int newPrefetch) {
+        return new QueueSettings(workers, newPrefetch, inFlightMax, processingTimeout, shutdownTimeout);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #inFlightMax}.
+     *
+     * @param newInFlightMax the maximum number of leased messages
+     * @return the modified copy
+     */
+    public QueueSettings withInFlightMax(int newInFlightMax) {
+        return new QueueSettings(workers, prefetch, newInFlightMax, processingTimeout, shutdownTimeout);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #processingTimeout}.
+     *
+     * @param newProcessingTimeout how long the application may hold a message
+     * @return the modified copy
+     */
+    public QueueSettings withProcessingTimeout(Duration newProcessingTimeout) {
+        return new QueueSettings(workers, prefetch, inFlightMax, newProcessingTimeout, shutdownTimeout);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #shutdownTimeout}.
+     *
+     * @param newShutdownTimeout how long closing waits for handlers before it interrupts them
+     * @return the modified copy
+     */
+    public QueueSettings withShutdownTimeout(Duration newShutdownTimeout) {
+        return new QueueSettings(workers, prefetch, inFlightMax, processingTimeout, newShutdownTimeout);
+    }
+
+    private static void require(boolean valid, String name, Object value, String rule) {
+        if (!valid) {
+            throw new IllegalArgumentException(name + " is " + value + ", but must " + rule);
+        }
+    }
+}
