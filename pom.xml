@@ -228,6 +228,28 @@
         <artifactId>re2j</artifactId>
         <version>1.8</version>
       </dependency>
+      <!-- The language of filters. This build uses protobuf 3; current ones need 4. Guava comes from grpc-java. -->
+      <dependency>
+        <groupId>dev.cel</groupId>
+        <artifactId>cel</artifactId>
+        <version>0.9.0-proto3</version>
+        <exclusions>
+          <exclusion>
+            <groupId>com.google.guava</groupId>
+            <artifactId>guava</artifactId>
+          </exclusion>
+          <exclusion>
+            <groupId>com.google.code.findbugs</groupId>
+            <artifactId>annotations</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <!-- Compressed sets of offsets, for share groups. -->
+      <dependency>
+        <groupId>org.roaringbitmap</groupId>
+        <artifactId>RoaringBitmap</artifactId>
+        <version>1.6.30</version>
+      </dependency>
       <!-- Server side of the gRPC API, with server reflection. -->
       <dependency>
         <groupId>com.lightbend.akka.grpc</groupId>

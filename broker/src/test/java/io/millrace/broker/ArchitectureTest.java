@@ -40,11 +40,14 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAnyPackage("io.millrace.protocol.v1", "com.google.rpc..");
 
-    /** Coordinators store their records as protobuf. Their state machines use plain Java types. */
+    /**
+     * Coordinators store their records as protobuf. Their state machines use plain Java types. CEL values are
+     * protobuf types.
+     */
     @ArchTest
     static final ArchRule ONLY_CODECS_USE_THE_PROTOBUF_LIBRARY = noClasses()
             .that()
-            .resideOutsideOfPackages("..broker.api..", "..broker.listener..", "..broker.coordinator.format")
+            .resideOutsideOfPackages("..broker.api..", "..broker.listener..", "..broker.coordinator.format", "..broker.filter")
             .and()
             .haveNameNotMatching(".*Codec(\\$.*)?")
             .should()

@@ -1,0 +1,80 @@
+package io.millrace.broker.filter;
+
+import io.millrace.broker.error.ApiError;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A compiled CEL expression that selects records. Its result depends only on the record, so all brokers agree on it.
+ * Immutable and thread-safe. Compilation and evaluation are CPU-bound, and must not run on an I/O or actor thread.
+ */
+public final class RecordFilter {
+    /** The maximum length of an expression, in characters. */
+    public static final int LENGTH_MAX = 2_048;
+
+    /** The filter of the empty expression, which matches every record. */
+    public static final RecordFilter ALL = new RecordFilter(null);
+
+    private static final int CACHE_SIZE_MAX = 128;
+    private static final Map<String, RecordFilter> CACHE =
+            Collections.synchronizedMap(new LinkedHashMap<>(16, 0.75f, true) {
+                @Override
+                protected boolean removeEldestEntry(Map.Entry<String, RecordFilter> eldest) {
+                    return size() > CACHE_SIZE_MAX;
+                }
+            });
+
+    /** The outcome for one record. */
+    public enum Result {
+        MATCH,
+        NO_MATCH,
+        /** The expression failed or exceeded the cost limit. The caller skips the record and counts it. */
+        FAILED
+    }
+
+    private final @Nullable FilterProgram program;
+
+    private RecordFilter(@Nullable FilterProgram program) {
+        this.program = program;
+    }
+
+    /**
+     * Compiles an expression, or returns it from a cache of recently used ones.
+     *
+     * @throws io.millrace.broker.error.ApiException with {@code InvalidRequest} for the field {@code filter}, which
+     *     gives the line and column of the problem
+     */
+    public static RecordFilter compile(String expression) {
+        if (expression.isEmpty()) {
+            return ALL;
+        }
+        if (expression.length() > LENGTH_MAX) {
+            String problem = "the expression has " + expression.length() + " characters; the limit is " + LENGTH_MAX;
+            throw new ApiError.InvalidRequest("filter", problem).asException();
+        }
+        RecordFilter filter = CACHE.get(expression);
+        if (filter == null) {
+            filter = new RecordFilter(new FilterProgram(expression)); // outside the cache's lock
+            CACHE.put(expression, filter);
+        }
+        return filter;
+    }
+
+    /** Returns whether the expression is empty. */
+    public boolean matchesAll() {
+        return program == null;
+    }
+
+    /** Starts the evaluation of the records of one read. */
+    public FilterScan scan() {
+        return new FilterScan(program);
+    }
+
+    /** Evaluates a single record. A loop over records must use {@link #scan}, which also bounds their total cost. */
+    public Result test(StoredRecord record) {
+        return scan().test(record);
+    }
+}
