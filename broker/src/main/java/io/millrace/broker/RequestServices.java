@@ -255,6 +255,7 @@ final class RequestServices {
                 health,
                 GroupLagCache.of(groups, this::isLedLocally, SharedState::monotonicMillis));
         resources.metrics().registerGauges(sources);
+        resources.metrics().requests().observeFilterFailures(apis.fetch()::filterFailures);
     }
 
     /** Called from any thread. */

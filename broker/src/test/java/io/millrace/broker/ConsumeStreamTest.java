@@ -230,6 +230,19 @@ class ConsumeStreamTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void filteredStreamCommitsPastSkippedRecordsAndCountsFailures() throws Exception {
+        String topic = newTopic(1);
+        write(topic, 0, "1", "not JSON", "20", "3");
+        Client client = new Client().subscribe(to(topic).setFilter("json > 10"));
+
+        assertThat(values(client.batch())).containsExactly("20");
+        client.commit(topic, 0, 3).next(response -> response.getCommitted().getCommittedOffset() == 4);
+        awaitMetric("millrace_filter_failures_total(\\{.*})? 1(\\.0)?");
+        client.leave();
+        assertInvalid(new Client().subscribe(to(topic).setFilter("json >")), "filter");
+    }
+
+    @Test
     void invalidRequestsEndTheStream() throws Exception {
         assertInvalid(new Client().commit("t", 0, 0), "request");
         assertInvalid(new Client().subscribe(to("t")).subscribe(to("t")), "request");

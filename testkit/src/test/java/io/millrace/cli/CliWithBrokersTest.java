@@ -201,6 +201,17 @@ class CliWithBrokersTest {
     }
 
     @Test
+    void consumePrintsOnlyMatchingRecordsAndCommitsPastTheOthers() throws Exception {
+        cli("topic create filtered --partitions 1");
+        produce("filtered", "1\n20\nnot JSON\n30\n4\n");
+
+        assertThat(cli("consume filtered -e --filter json>10").out()).isEqualTo("20\n30\n");
+        assertThat(cli("consume filtered -e --filter json>99").out()).isEmpty();
+        assertThat(cli("consume filtered -e --filter json>10 -g filtered").out()).isEqualTo("20\n30\n");
+        assertThat(cli("consume filtered -e -g filtered").out()).isEmpty();
+    }
+
+    @Test
     void operatorFindsAndAbortsTheTransactionThatHoldsConsumersBack() throws Exception {
         cli("topic create held --partitions 1");
         try (TransactionalProducer producer = client.transactionalProducer("holder")) {

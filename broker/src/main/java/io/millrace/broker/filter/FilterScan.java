@@ -72,6 +72,7 @@ public final class FilterScan {
         return failures;
     }
 
+    @SuppressWarnings("Immutable") // The bindings belong to this scan, and are not shared through the runtime.
     private Result evaluate(FilterProgram program, RecordVariables variables) {
         if (functions == null) {
             functions = CelLateFunctionBindings.from(

@@ -51,16 +51,21 @@ public final class RecordFilter {
         if (expression.isEmpty()) {
             return ALL;
         }
-        if (expression.length() > LENGTH_MAX) {
-            String problem = "the expression has " + expression.length() + " characters; the limit is " + LENGTH_MAX;
-            throw new ApiError.InvalidRequest("filter", problem).asException();
-        }
+        checkLength(expression);
         RecordFilter filter = CACHE.get(expression);
         if (filter == null) {
             filter = new RecordFilter(new FilterProgram(expression)); // outside the cache's lock
             CACHE.put(expression, filter);
         }
         return filter;
+    }
+
+    /** Throws like {@link #compile} if the expression is too long. Cheap enough for any thread. */
+    public static void checkLength(String expression) {
+        if (expression.length() > LENGTH_MAX) {
+            String problem = "the expression has " + expression.length() + " characters; the limit is " + LENGTH_MAX;
+            throw new ApiError.InvalidRequest("filter", problem).asException();
+        }
     }
 
     /** Returns whether the expression is empty. */

@@ -11,7 +11,6 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -70,7 +69,7 @@ final class RecordVariables implements CelVariableResolver {
             return NullValue.NULL_VALUE;
         }
         decodedBytes += bytes.size();
-        return new String(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size(), StandardCharsets.UTF_8);
+        return bytes.toUtf8();
     }
 
     private Map<String, Object> headers() {

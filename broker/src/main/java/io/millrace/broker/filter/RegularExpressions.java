@@ -19,6 +19,10 @@ public final class RegularExpressions {
      */
     private static final java.util.regex.Pattern COUNTED = java.util.regex.Pattern.compile("\\{(\\d+)(?:,(\\d*))?\\}");
 
+    private static final java.util.regex.Pattern IGNORES_CASE = java.util.regex.Pattern.compile("\\(\\?[msU]*i");
+    /** RE2/J 1.8 loops forever when it folds the case of this character, also as part of a range. */
+    private static final int FIRST_UNFOLDABLE = 0x1C80;
+
     private RegularExpressions() {}
 
     /** Returns why the pattern is invalid, or empty if it is valid. */
@@ -29,6 +33,10 @@ public final class RegularExpressions {
                 .reduce(BigInteger.ONE, BigInteger::multiply);
         if (repetitions.compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0) {
             return Optional.of("the product of the repetition counts exceeds " + REPETITIONS_MAX);
+        }
+        if (IGNORES_CASE.matcher(pattern).find()
+                && (pattern.contains("\\x{") || pattern.chars().anyMatch(c -> c >= FIRST_UNFOLDABLE))) {
+            return Optional.of("a case-insensitive pattern cannot contain \\x{...} or characters from U+1C80 on");
         }
         try {
             Pattern unused = Pattern.compile(pattern);

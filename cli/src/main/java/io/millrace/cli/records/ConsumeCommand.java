@@ -56,6 +56,7 @@ import picocli.CommandLine.Spec;
             "Examples:",
             "  millrace consume orders --until-end > orders.txt",
             "  millrace consume orders --from-timestamp 2026-11-21T12:00:00Z --until-end",
+            "  millrace consume orders --filter 'headers.region == \"eu\" && json.amount > 100'",
             "  millrace consume orders --group billing",
             "  millrace consume orders --group billing --until-end",
             "  millrace consume orders --offset -10 --partition 0 --format '%%o %%k=%%v\\n'"
@@ -140,6 +141,13 @@ public final class ConsumeCommand implements Runnable {
                     + " read_uncommitted also prints those of open and aborted transactions. Default: read_committed.")
     private IsolationLevel isolation = IsolationLevel.READ_COMMITTED;
 
+    @Option(
+            names = "--filter",
+            paramLabel = "EXPR",
+            description = "Print only the records that match this CEL expression over key, headers, timestamp and json."
+                    + " The broker evaluates it, and skips the records on which it fails.")
+    private String filter = "";
+
     public ConsumeCommand(Console console) {
         this.console = console;
     }
@@ -153,7 +161,7 @@ public final class ConsumeCommand implements Runnable {
                 ThrottleNotice throttled = ThrottleNotice.watch(console, client)) {
             if (group != null) {
                 new GroupConsumeLoop(console, recordFormat, topic.name(), remaining())
-                        .run(client, group, isolation, untilEnd ? offsetRanges(client) : null);
+                        .run(client, group, isolation, filter, untilEnd ? offsetRanges(client) : null);
             } else {
                 new Printer(recordFormat, open(client, start)).run();
             }
@@ -355,7 +363,7 @@ public final class ConsumeCommand implements Runnable {
         @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are queued.
         private void fetch(PartitionCursor cursor) {
             cursor.reader
-                    .fetch(cursor.nextOffset, FETCH.withIsolationLevel(isolation))
+                    .fetch(cursor.nextOffset, FETCH.withIsolationLevel(isolation).withFilter(filter))
                     .whenComplete((fetched, thrown) -> results.add(new FetchResult(cursor, fetched, thrown)));
         }
 

@@ -65,11 +65,13 @@ final class GroupConsumeLoop {
             MillraceClient client,
             String group,
             IsolationLevel isolation,
+            String filter,
             @Nullable Map<TopicPartition, OffsetRange> stopAt) {
         // Commit manually, because a record counts as consumed only once it is flushed to stdout. A slow reader gets a
         // long poll interval, but not an infinite one, because other members may be waiting for revoked partitions.
         ConsumerSettings settings = ConsumerSettings.DEFAULT
                 .withIsolationLevel(isolation)
+                .withFilter(filter)
                 .withGroup(GroupSettings.of(group)
                         .withAutoCommitInterval(Duration.ZERO)
                         .withMaxPollInterval(Duration.ofMinutes(30)));
@@ -158,7 +160,7 @@ final class GroupConsumeLoop {
         committed.put(last.topicPartition(), last.offset() + 1);
     }
 
-    /** Commits past the transaction markers and aborted records after the printed ones, so that the lag reaches 0. */
+    /** Commits past the markers and the aborted or filtered records after the printed ones, so that the lag reaches 0. */
     private void commitGaps(Consumer consumer, ToLongFunction<TopicPartition> endOffset) {
         if (remaining == 0) {
             return; // The position may be after records that were not printed.

@@ -24,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * @param followerRead whether the consumer may fetch from followers. It prefers replicas in the client's rack. Follower
  *     reads take load off the leaders, but lag a few milliseconds behind. Default: false
  * @param isolationLevel which records of transactions to read. Default: {@link IsolationLevel#READ_COMMITTED}
+ * @param filter a CEL expression over {@code key}, {@code headers}, {@code timestamp} and {@code json}. The broker
+ *     returns only the records for which it is true. If it does not compile, reading fails with INVALID_REQUEST.
+ *     Default: empty, for all records
  * @param group the consumer group to join or to commit offsets to, or null for none. Default: null
  */
 public record ConsumerSettings(
@@ -36,6 +39,7 @@ public record ConsumerSettings(
         OffsetResetStrategy autoOffsetReset,
         boolean followerRead,
         IsolationLevel isolationLevel,
+        String filter,
         @Nullable GroupSettings group) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
@@ -53,6 +57,7 @@ public record ConsumerSettings(
             OffsetResetStrategy.EARLIEST,
             false,
             IsolationLevel.READ_COMMITTED,
+            "",
             null);
 
     /**
@@ -67,6 +72,7 @@ public record ConsumerSettings(
      * @param autoOffsetReset where to start in a partition without a valid position
      * @param followerRead whether the consumer may fetch from followers
      * @param isolationLevel which records of transactions to read
+     * @param filter a CEL expression, or empty for all records
      * @param group the consumer group to join or to commit offsets to, or null for none
      * @throws IllegalArgumentException if a value is out of range
      */
@@ -106,6 +112,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -127,6 +134,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -148,6 +156,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -169,6 +178,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -190,6 +200,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -211,6 +222,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -231,6 +243,7 @@ public record ConsumerSettings(
                 newAutoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -251,6 +264,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 newFollowerRead,
                 isolationLevel,
+                filter,
                 group);
     }
 
@@ -271,6 +285,28 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 newIsolationLevel,
+                filter,
+                group);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #filter}.
+     *
+     * @param newFilter a CEL expression, or empty for all records
+     * @return the modified copy
+     */
+    public ConsumerSettings withFilter(String newFilter) {
+        return new ConsumerSettings(
+                fetchBytesMin,
+                fetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                autoOffsetReset,
+                followerRead,
+                isolationLevel,
+                newFilter,
                 group);
     }
 
@@ -291,6 +327,7 @@ public record ConsumerSettings(
                 autoOffsetReset,
                 followerRead,
                 isolationLevel,
+                filter,
                 newGroup);
     }
 

@@ -15,6 +15,9 @@ import java.time.Duration;
  * @param linearizable whether the response must reflect every write that was acknowledged before the fetch started. The
  *     replica first confirms this with a quorum (ReadIndex, §6.4 of Ongaro's dissertation). Default: false
  * @param isolationLevel which records of transactions to return. Default: {@link IsolationLevel#READ_COMMITTED}
+ * @param filter a CEL expression over {@code key}, {@code headers}, {@code timestamp} and {@code json}. The broker
+ *     returns only the records for which it is true. If it does not compile, reading fails with INVALID_REQUEST.
+ *     Default: empty, for all records
  */
 public record FetchOptions(
         int bytesMax,
@@ -22,7 +25,8 @@ public record FetchOptions(
         Duration waitMax,
         boolean followerRead,
         boolean linearizable,
-        IsolationLevel isolationLevel) {
+        IsolationLevel isolationLevel,
+        String filter) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
     /** The default options: fetch up to 1 MiB from the leader, and wait up to 500 ms for the first byte. */
@@ -37,6 +41,7 @@ public record FetchOptions(
      * @param followerRead whether a follower may serve the fetch
      * @param linearizable whether the response must reflect every write that was acknowledged before the fetch started
      * @param isolationLevel which records of transactions to return
+     * @param filter a CEL expression, or empty for all records
      * @throws IllegalArgumentException if a value is out of range
      */
     public FetchOptions {
@@ -58,7 +63,7 @@ public record FetchOptions(
      * @throws IllegalArgumentException if a value is out of range
      */
     public FetchOptions(int bytesMax, int bytesMin, Duration waitMax) {
-        this(bytesMax, bytesMin, waitMax, false, false, IsolationLevel.READ_COMMITTED);
+        this(bytesMax, bytesMin, waitMax, false, false, IsolationLevel.READ_COMMITTED, "");
     }
 
     /**
@@ -69,7 +74,7 @@ public record FetchOptions(
      * @throws IllegalArgumentException if the value is out of range
      */
     public FetchOptions withBytesMax(int newBytesMax) {
-        return new FetchOptions(newBytesMax, bytesMin, waitMax, followerRead, linearizable, isolationLevel);
+        return new FetchOptions(newBytesMax, bytesMin, waitMax, followerRead, linearizable, isolationLevel, filter);
     }
 
     /**
@@ -80,7 +85,7 @@ public record FetchOptions(
      * @throws IllegalArgumentException if the value is out of range
      */
     public FetchOptions withWaitMax(Duration newWaitMax) {
-        return new FetchOptions(bytesMax, bytesMin, newWaitMax, followerRead, linearizable, isolationLevel);
+        return new FetchOptions(bytesMax, bytesMin, newWaitMax, followerRead, linearizable, isolationLevel, filter);
     }
 
     /**
@@ -90,7 +95,7 @@ public record FetchOptions(
      * @return the modified copy
      */
     public FetchOptions withFollowerRead(boolean newFollowerRead) {
-        return new FetchOptions(bytesMax, bytesMin, waitMax, newFollowerRead, linearizable, isolationLevel);
+        return new FetchOptions(bytesMax, bytesMin, waitMax, newFollowerRead, linearizable, isolationLevel, filter);
     }
 
     /**
@@ -100,7 +105,7 @@ public record FetchOptions(
      * @return the modified copy
      */
     public FetchOptions withLinearizable(boolean newLinearizable) {
-        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, newLinearizable, isolationLevel);
+        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, newLinearizable, isolationLevel, filter);
     }
 
     /**
@@ -110,6 +115,16 @@ public record FetchOptions(
      * @return the modified copy
      */
     public FetchOptions withIsolationLevel(IsolationLevel newIsolationLevel) {
-        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, linearizable, newIsolationLevel);
+        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, linearizable, newIsolationLevel, filter);
+    }
+
+    /**
+     * Returns a copy with a different value of {@link #filter}.
+     *
+     * @param newFilter a CEL expression, or empty for all records
+     * @return the modified copy
+     */
+    public FetchOptions withFilter(String newFilter) {
+        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, linearizable, isolationLevel, newFilter);
     }
 }

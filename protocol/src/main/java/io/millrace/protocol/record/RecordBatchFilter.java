@@ -4,7 +4,7 @@ import io.millrace.protocol.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.util.function.Predicate;
 
-/** The removal of records from a stored batch, for log compaction and committed reads. */
+/** The removal of records from a stored batch, for log compaction, committed reads and filters. */
 public final class RecordBatchFilter {
     private RecordBatchFilter() {}
 
@@ -37,6 +37,18 @@ public final class RecordBatchFilter {
     /** Returns what {@link #retain} returns if no record matches, without decoding the records. */
     public static RecordBatch empty(RecordBatch batch) {
         return withRecords(batch, Bytes.wrap(new byte[0]), 0, RecordBatch.NO_TIMESTAMP);
+    }
+
+    /**
+     * Returns a copy with a shorter offset range.
+     *
+     * @param nextOffset greater than the base offset and than the offsets of all records in the batch
+     */
+    public static RecordBatch endBefore(RecordBatch batch, long nextOffset) {
+        byte[] array = batch.bytes().toByteArray();
+        BatchLayout.putInt(array, BatchLayout.LAST_OFFSET_DELTA, Math.toIntExact(nextOffset - 1 - batch.baseOffset()));
+        BatchLayout.putInt(array, BatchLayout.CRC, BatchLayout.crcOf(array, 0, array.length));
+        return RecordBatch.at(Bytes.wrap(array), 0);
     }
 
     private static RecordBatch withRecords(RecordBatch batch, Bytes records, int count, long maxTimestamp) {

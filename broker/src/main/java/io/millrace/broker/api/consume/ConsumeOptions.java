@@ -2,6 +2,7 @@ package io.millrace.broker.api.consume;
 
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
+import io.millrace.broker.filter.RecordFilter;
 import io.millrace.protocol.v1.ConsumeSubscription;
 import io.millrace.protocol.v1.Isolation;
 import io.millrace.protocol.v1.MemberSubscription;
@@ -13,6 +14,7 @@ record ConsumeOptions(
         MemberSubscription subscription,
         boolean startsAtLatest,
         Isolation isolation,
+        String filter,
         int uncommittedRecordsMax,
         int processingTimeoutMillis) {
     private static final int UNCOMMITTED_RECORDS_DEFAULT = 1_000;
@@ -40,6 +42,7 @@ record ConsumeOptions(
         } else if (request.getIsolation() == Isolation.UNRECOGNIZED) {
             throw new ApiError.InvalidRequest("isolation", "must be READ_COMMITTED or READ_UNCOMMITTED").asException();
         }
+        RecordFilter.checkLength(request.getFilter()); // the first fetch compiles it
         int records = inRange(
                 "max_uncommitted_records",
                 request.getMaxUncommittedRecords(),
@@ -60,7 +63,7 @@ record ConsumeOptions(
                 .build();
         boolean startsAtLatest = request.getStart() == SubscribePartition.End.LATEST;
         return new ConsumeOptions(
-                request.getGroup(), subscription, startsAtLatest, request.getIsolation(), records, timeoutMillis);
+                request.getGroup(), subscription, startsAtLatest, request.getIsolation(), request.getFilter(), records, timeoutMillis);
     }
 
     private static int inRange(String field, int requested, int defaultValue, int min, int max) {

@@ -122,6 +122,7 @@ final class OwnedPartition {
                     .setMaxBytes(fetchBytesMax)
                     .setMaxWaitMillis(FETCH_WAIT_MILLIS)
                     .setIsolation(options.isolation())
+                    .setFilter(options.filter())
                     .build();
             backend.fetch(request, new RequestCallback<>(this::onFetched, this::onReadError));
         } else if (phase == Phase.NEEDS_OFFSET_RANGE && uncommittedRecords() == 0) {
@@ -170,7 +171,7 @@ final class OwnedPartition {
         }
     }
 
-    /** Skips markers, aborted records and records that were compacted. The client has nothing to commit for them. */
+    /** Skips markers, and aborted, compacted or filtered records. The client has nothing to commit for them. */
     private void skipTo(long offset) {
         position = offset;
         if (uncommittedRecords() == 0) {

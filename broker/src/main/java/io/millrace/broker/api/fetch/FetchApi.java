@@ -3,6 +3,7 @@ package io.millrace.broker.api.fetch;
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
 import akka.stream.javadsl.Source;
+import io.millrace.broker.api.fetch.ReadFilters.ReadFilter;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.LeaderHints;
@@ -74,6 +75,7 @@ public final class FetchApi {
     private final int bytesMax;
     private final ResponseMemoryPool responseMemory;
     private final ReadableEnds ends;
+    private final ReadFilters filters = new ReadFilters();
     private final int subscriptionsMax =
             (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SUBSCRIPTION);
     private final Semaphore subscriptions = new Semaphore(subscriptionsMax);
@@ -127,6 +129,11 @@ public final class FetchApi {
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
         return new ReadContext(caller, gateway, ends, quota, account, false);
+    }
+
+    /** Returns how many times a filter has failed on a record. */
+    public long filterFailures() {
+        return filters.failures();
     }
 
     /** Fetches once. The response is charged to the context's account until that is closed. */
@@ -205,6 +212,7 @@ public final class FetchApi {
         long deadline = now + timeoutMillis;
         // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
+        ReadFilter filter = filters.open(request.getFilter(), context);
         FetchResponseReader reader = new FetchResponseReader(
                 allowed -> read(
                         request,
@@ -212,13 +220,15 @@ public final class FetchApi {
                         allowed,
                         allowed.waitMillis() > 0 ? waitUntil : 0,
                         deadline,
+                        filter,
                         context,
                         reservation),
+                filter,
                 reservation);
         long heapBytes = ThrottledRead.HEAP_BYTES
                 + request.getSerializedSize()
                 + (long) request.getPartitionsCount() * PARTITION_OVERHEAD_BYTES;
-        return new ThrottledRead<>(context, reader, limits, heapBytes, now + timeoutMillis / 2).start();
+        return filter.ifValid(new ThrottledRead<>(context, reader, limits, heapBytes, now + timeoutMillis / 2)::start);
     }
 
     private CompletionStage<OutboundResponse<FetchResponse>> read(
@@ -227,6 +237,7 @@ public final class FetchApi {
             ReadLimits limits,
             long waitUntil,
             long deadline,
+            ReadFilter filter,
             ReadContext context,
             ResponseMemoryPool.Reservation reservation) {
         FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
@@ -236,7 +247,8 @@ public final class FetchApi {
                     .thenApply(response -> new OutboundResponse<>(response, reservation::release));
         }
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
-        int slicedBytesMax = context.zeroCopy() && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
+        boolean zeroCopy = context.zeroCopy() && request.getFilter().isEmpty();
+        int slicedBytesMax = zeroCopy && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
         CompletionStage<PartitionReply.Fetched> fetched = limits.allowsRecords()
                 ? context.fetch(
                         target,
@@ -250,6 +262,7 @@ public final class FetchApi {
                         deadline,
                         reservation)
                 : context.fetchOffsetsOnly(target, mode, deadline);
+        fetched = filter.apply(fetched, request.getOffset(), reservation);
         Function<PartitionReply.Fetched, OutboundResponse<FetchResponse>> response = found -> {
             access.require(context.caller(), Operation.READ, Resource.topic(target.topic())); // again, after the wait
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());
@@ -273,8 +286,8 @@ public final class FetchApi {
             ReadMode mode,
             ReadContext context,
             ResponseMemoryPool.Reservation reservation) {
-        if (!request.getTopic().isEmpty()) {
-            throw ReadLimits.invalid("partitions", "cannot be combined with topic, partition and offset");
+        if (!request.getTopic().isEmpty() || !request.getFilter().isEmpty()) {
+            throw ReadLimits.invalid("partitions", "cannot be combined with topic, partition, offset and filter");
         }
         ReadLimits.checkPartitions(request.getPartitionsCount());
         Map<PartitionKey, Integer> granted = new ConcurrentHashMap<>();
@@ -416,6 +429,7 @@ public final class FetchApi {
                                 share,
                                 format,
                                 mode,
+                                filters.open(request.getFilter(), context),
                                 topics,
                                 gateway,
                                 timeouts.defaultTimeout(),

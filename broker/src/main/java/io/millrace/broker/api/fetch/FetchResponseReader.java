@@ -1,5 +1,6 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.broker.api.fetch.ReadFilters.ReadFilter;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.protocol.v1.FetchResponse;
@@ -9,6 +10,7 @@ import java.util.function.Function;
 /** The part of a {@link ThrottledRead} that is specific to a fetch. */
 record FetchResponseReader(
         Function<ReadLimits, CompletionStage<OutboundResponse<FetchResponse>>> fetch,
+        ReadFilter filter,
         ResponseMemoryPool.Reservation reservation)
         implements ThrottledRead.Reader<OutboundResponse<FetchResponse>> {
 
@@ -26,7 +28,7 @@ record FetchResponseReader(
         boolean hasRecords = message.getRecordsCount() > 0
                 || !message.getRecordBatches().isEmpty()
                 || message.getPartitionsList().stream().anyMatch(FetchResult::hasRecords);
-        return hasRecords ? message.getSerializedSize() : 0;
+        return (hasRecords ? message.getSerializedSize() : 0) + filter.takeSkippedBytes();
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.millrace.broker.api.fetch;
 import akka.NotUsed;
 import akka.japi.Pair;
 import akka.stream.javadsl.Source;
+import io.millrace.broker.api.fetch.ReadFilters.ReadFilter;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
@@ -60,6 +61,7 @@ final class PartitionSubscription {
     private final int maxBytes;
     private final FetchRequest.Format format;
     private final ReadMode mode;
+    private final ReadFilter filter;
     private final TopicLookup topics;
     private final PartitionGateway gateway;
     private final Duration requestTimeout;
@@ -85,6 +87,7 @@ final class PartitionSubscription {
             int maxBytes,
             FetchRequest.Format format,
             ReadMode mode,
+            ReadFilter filter,
             TopicLookup topics,
             PartitionGateway gateway,
             Duration requestTimeout,
@@ -96,6 +99,7 @@ final class PartitionSubscription {
         this.maxBytes = maxBytes;
         this.format = format;
         this.mode = mode;
+        this.filter = filter;
         this.topics = topics;
         this.gateway = gateway;
         this.requestTimeout = requestTimeout;
@@ -122,7 +126,10 @@ final class PartitionSubscription {
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         CompletionStage<Pair<Position, SubscribeResponse>> step;
         try {
-            step = position instanceof Position.At at ? read(target(), at.offset(), reservation) : begin(target());
+            PartitionTarget target = target();
+            step = position instanceof Position.At at
+                    ? read(target, at.offset(), reservation)
+                    : filter.ifValid(() -> begin(target));
         } catch (ApiException e) {
             step = CompletableFuture.failedFuture(e);
         }
@@ -232,7 +239,7 @@ final class PartitionSubscription {
 
         @Override
         public long sizeBytes(Pair<Position, SubscribeResponse> next) {
-            return next.second().getSerializedSize();
+            return next.second().getSerializedSize() + filter.takeSkippedBytes();
         }
 
         @Override
@@ -252,7 +259,8 @@ final class PartitionSubscription {
             PartitionTarget target, long offset, ReadLimits limits, ResponseMemoryPool.Reservation reservation) {
         long waitUntil = gateway.nowMillis() + limits.waitMillis();
         PartitionRequest.Fetch fetch = new PartitionRequest.Fetch(offset, limits.maxBytes(), 1, waitUntil, mode);
-        return context.fetch(target, fetch, waitUntil + requestTimeout.toMillis(), reservation)
+        long deadline = waitUntil + requestTimeout.toMillis();
+        return filter.apply(context.fetch(target, fetch, deadline, reservation), offset, reservation)
                 .thenApplyAsync(
                         fetched -> {
                             authorize();

@@ -29,7 +29,7 @@ final class ThrottledRead<T> {
         /** Reads once. The limits may be {@link ReadLimits#NO_RECORDS}. */
         CompletionStage<T> read(ReadLimits limits);
 
-        /** Returns the bytes that the client would receive, or 0 if the response has no records. */
+        /** Returns the bytes that the client would receive or that its filter removed, or 0 without records. */
         long sizeBytes(T response);
 
         /** Releases the memory of the latest response, which is not sent. */

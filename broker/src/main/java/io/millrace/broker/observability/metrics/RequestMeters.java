@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
 
 /** The metrics of the client requests that this broker receives, whichever broker leads the partition. */
 public final class RequestMeters implements RequestListener {
@@ -27,6 +28,7 @@ public final class RequestMeters implements RequestListener {
     private final Counter connectionsOverQuota;
     private final LongAdder coordinated = new LongAdder();
     private final LongAdder denials = new LongAdder();
+    private volatile LongSupplier filterFailures = () -> 0;
     private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
 
     RequestMeters(MeterRegistry registry, TopicMeters topics) {
@@ -51,6 +53,9 @@ public final class RequestMeters implements RequestListener {
         FunctionCounter.builder("millrace.group.requests", coordinated, LongAdder::sum)
                 .description("Consumer group requests completed through this broker.")
                 .register(registry);
+        FunctionCounter.builder("millrace.filter.failures", this, meters -> meters.filterFailures.getAsLong())
+                .description("Times that a record was skipped because a consumer's filter failed on it.")
+                .register(registry);
         FunctionCounter.builder("millrace.authorization.denials", denials, LongAdder::sum)
                 .description("Requests and parts of requests that were denied. Excludes entries omitted from listings.")
                 .register(registry);
@@ -69,6 +74,10 @@ public final class RequestMeters implements RequestListener {
 
     public void recordFetchThrottle(long nanos) {
         fetchThrottle.record(nanos, TimeUnit.NANOSECONDS);
+    }
+
+    public void observeFilterFailures(LongSupplier count) {
+        filterFailures = count;
     }
 
     public void recordConnectionOverQuota() {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.typed.ActorRef;
+import akka.stream.javadsl.Sink;
 import akka.stream.testkit.TestSubscriber;
 import akka.stream.testkit.javadsl.TestSink;
 import com.typesafe.config.ConfigFactory;
@@ -204,6 +205,32 @@ class PartitionSubscriptionTest {
             assertThat(memory.bytes()).isZero();
             return null;
         });
+    }
+
+    @Test
+    void filteredSubscriptionAdvancesOverSkippedRecords() {
+        batches.set(3);
+        assertThat(filtered("key == null").get(1).getFetched().getRecordsList()).hasSize(3);
+        FetchedPartition skipped = filtered("key != null").get(1).getFetched();
+        assertThat(skipped.getRecordsList()).isEmpty();
+        assertThat(skipped.getNextOffset()).isEqualTo(3);
+        assertThat(filtered("key ==")).singleElement().satisfies(last -> assertThat(
+                        last.getFetched().getError().getMessage())
+                .contains("column 7"));
+    }
+
+    private List<SubscribeResponse> filtered(String filter) {
+        SubscribeRequest request = SubscribeRequest.newBuilder()
+                .setReadFrom(ReadFrom.ANY_REPLICA)
+                .addPartitions(partition(0))
+                .setFilter(filter)
+                .build();
+        return fetchApi.subscribe(request, fetchApi.open(RequestContext.anonymous(ConnectionId.UNKNOWN), false))
+                .filterNot(response -> response.getFetched().hasError() && !response.getEnded())
+                .take(2)
+                .runWith(Sink.seq(), KIT.system())
+                .toCompletableFuture()
+                .join();
     }
 
     private int requestsOfSlowStream() {

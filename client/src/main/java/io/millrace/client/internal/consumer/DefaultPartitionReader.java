@@ -88,6 +88,7 @@ public final class DefaultPartitionReader implements PartitionReader {
                 .setFormat(FetchRequest.Format.RECORD_BATCHES)
                 .setReadFrom(options.followerRead() ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
                 .setLinearizable(options.linearizable())
+                .setFilter(options.filter())
                 .setIsolation(toProto(options.isolationLevel()))
                 .build();
         RetryingCaller.Route route = options.followerRead()

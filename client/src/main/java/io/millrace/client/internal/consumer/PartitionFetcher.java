@@ -341,6 +341,7 @@ final class PartitionFetcher {
         FetchOptions options = new FetchOptions(
                         bytesMax, Math.min(settings.fetchBytesMin(), bytesMax), settings.fetchWaitMax())
                 .withFollowerRead(settings.followerRead())
+                .withFilter(settings.filter())
                 .withIsolationLevel(settings.isolationLevel());
         Futures.onComplete(
                 reader.fetchEncoded(offset, options)

@@ -2,6 +2,7 @@ package io.millrace.broker.coordinator.group.state;
 
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.filter.RegularExpressions;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 import java.util.Map;
@@ -255,7 +256,7 @@ final class GroupMembership {
             return Optional.of(new ApiError.InvalidRequest(
                     "assignor", "'" + membership.assignor() + "' is not one of " + assignors.names()));
         }
-        return SubscriptionPatterns.validate(membership.pattern())
+        return RegularExpressions.validate(membership.pattern())
                 .map(problem -> new ApiError.InvalidRequest("pattern", problem));
     }
 

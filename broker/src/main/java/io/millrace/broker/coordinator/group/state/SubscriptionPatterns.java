@@ -1,26 +1,12 @@
 package io.millrace.broker.coordinator.group.state;
 
 import com.google.re2j.Pattern;
-import com.google.re2j.PatternSyntaxException;
-import java.math.BigInteger;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Optional;
-import java.util.regex.MatchResult;
 
-/**
- * Validation and caching of subscription patterns, which are untrusted input. RE2/J matches in linear time, but it
- * expands counted repetitions, and nested ones multiply: {@code ((a{1000}){1000}){1000}} would exhaust the heap. The
- * product of the counts is therefore limited.
- */
+/** A cache of compiled subscription patterns, which {@code RegularExpressions} has validated. */
 final class SubscriptionPatterns {
     private static final int CACHE_SIZE_MAX = 1_000;
-    private static final int REPETITIONS_MAX = 100;
-    /**
-     * Matches counted repetitions. It also matches literal braces in character classes or after a backslash, which only
-     * makes the check stricter.
-     */
-    private static final java.util.regex.Pattern COUNTED = java.util.regex.Pattern.compile("\\{(\\d+)(?:,(\\d*))?\\}");
 
     private final Map<String, Pattern> compiled = new LinkedHashMap<>(16, 0.75f, true) {
         @Override
@@ -28,30 +14,6 @@ final class SubscriptionPatterns {
             return size() > CACHE_SIZE_MAX;
         }
     };
-
-    /** Returns why the pattern is invalid, or empty if it is valid. */
-    static Optional<String> validate(String pattern) {
-        BigInteger repetitions = COUNTED.matcher(pattern)
-                .results()
-                .map(SubscriptionPatterns::count)
-                .reduce(BigInteger.ONE, BigInteger::multiply);
-        if (repetitions.compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0) {
-            return Optional.of("the product of the repetition counts exceeds " + REPETITIONS_MAX);
-        }
-        try {
-            Pattern unused = Pattern.compile(pattern);
-            return Optional.empty();
-        } catch (PatternSyntaxException e) {
-            return Optional.of(String.valueOf(e.getMessage()));
-        }
-    }
-
-    private static BigInteger count(MatchResult counted) {
-        BigInteger least = new BigInteger(counted.group(1));
-        String most = counted.group(2);
-        BigInteger count = most == null || most.isEmpty() ? least : least.max(new BigInteger(most));
-        return count.max(BigInteger.ONE);
-    }
 
     /** Returns whether the pattern matches the whole name. */
     boolean matches(String pattern, String name) {
