@@ -232,6 +232,10 @@ public sealed interface ApiError {
      */
     record QuotaExceeded(String quota, long limit, long retryMillis) implements ApiError {}
 
+    record UnknownScheduledMessage(String id) implements ApiError {}
+
+    record TooManyScheduledMessages(long limit) implements ApiError {}
+
     record UnknownUser(String user) implements ApiError {}
 
     record UserAlreadyExists(String user) implements ApiError {}

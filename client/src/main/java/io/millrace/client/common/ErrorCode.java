@@ -190,6 +190,10 @@ public enum ErrorCode {
     TRANSACTION_LIMIT_REACHED(Effect.REFUSED),
     /** An open transaction has an offset for one of the partitions. Metadata: {@code group}. */
     UNSTABLE_OFFSETS(Effect.NOT_APPLIED),
+    /** The scheduled message never existed, or finished so long ago that its outcome is no longer known. */
+    UNKNOWN_SCHEDULED_MESSAGE(Effect.NOT_APPLIED),
+    /** The number of pending messages has reached the broker setting {@code millrace.scheduler.max-pending}. */
+    TOO_MANY_SCHEDULED_MESSAGES(Effect.NOT_APPLIED),
 
     /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
     CONNECTION_FAILED(Effect.NOT_APPLIED),

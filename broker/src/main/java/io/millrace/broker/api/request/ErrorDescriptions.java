@@ -315,7 +315,9 @@ public final class ErrorDescriptions {
                     .with("group", escape(f.group()))
                     .with("limit", f.limit());
         }
-        return TransactionErrors.describe(apiError).orElseGet(() -> describeAvailabilityError(apiError));
+        return TransactionErrors.describe(apiError)
+                .or(() -> SchedulerErrors.describe(apiError))
+                .orElseGet(() -> describeAvailabilityError(apiError));
     }
 
     private static ErrorDescription describeAvailabilityError(ApiError apiError) {
