@@ -31,6 +31,8 @@ import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.producer.DefaultProducer;
 import io.millrace.client.internal.producer.DefaultTransactionalProcessor;
 import io.millrace.client.internal.producer.DefaultTransactionalProducer;
+import io.millrace.client.internal.queue.DefaultQueueAdmin;
+import io.millrace.client.internal.queue.DefaultQueueConsumer;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.SystemTimers;
@@ -41,6 +43,9 @@ import io.millrace.client.producer.TransactionSettings;
 import io.millrace.client.producer.TransactionalProcessor;
 import io.millrace.client.producer.TransactionalProducer;
 import io.millrace.client.producer.TypedProducer;
+import io.millrace.client.queue.QueueAdmin;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.Serializer;
 import io.millrace.protocol.TopicPartition;
@@ -80,6 +85,7 @@ public final class MillraceClient implements AutoCloseable {
     private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
 
     private final Set<DefaultConsumer> consumers = ConcurrentHashMap.newKeySet();
+    private final Set<DefaultQueueConsumer> queues = ConcurrentHashMap.newKeySet();
     private final Set<DefaultTransactionalProducer> transactionalProducers = ConcurrentHashMap.newKeySet();
     private final Set<DefaultTransactionalProcessor> processors = ConcurrentHashMap.newKeySet();
 
@@ -271,6 +277,43 @@ public final class MillraceClient implements AutoCloseable {
         return new TypedConsumer<>(newConsumer(consumerSettings), keyDeserializer, valueDeserializer);
     }
 
+    /**
+     * Creates a queue consumer of one topic with {@link QueueSettings#DEFAULT}.
+     *
+     * @param group the share group, which is created if it does not exist
+     * @param topic an existing topic
+     * @return a consumer, which joins the group in the background
+     */
+    public QueueConsumer queue(String group, String topic) {
+        return queue(group, List.of(topic), QueueSettings.DEFAULT);
+    }
+
+    /**
+     * Creates a queue consumer. The client holds the consumer until one of the two is closed.
+     *
+     * @param group the share group, which is created if it does not exist
+     * @param topics 1 to 100 existing topics
+     * @param queueSettings the consumer's settings
+     * @return a consumer, which joins the group in the background
+     * @throws IllegalArgumentException if the group's name or the list is empty
+     */
+    public QueueConsumer queue(String group, List<String> topics, QueueSettings queueSettings) {
+        DefaultQueueConsumer queue =
+                DefaultQueueConsumer.open(group, topics, queueSettings, settings, caller, timers, random);
+        queues.add(queue);
+        queue.whenClosed(() -> queues.remove(queue));
+        return queue;
+    }
+
+    /**
+     * Returns a client that manages share groups and dead letters.
+     *
+     * @return a queue admin client, which need not be closed
+     */
+    public QueueAdmin queueAdmin() {
+        return new DefaultQueueAdmin(settings, caller);
+    }
+
     /** Returns the number of producers that are not closed. */
     int openProducers() {
         return producers.size();
@@ -340,10 +383,13 @@ public final class MillraceClient implements AutoCloseable {
     @Override
     public void close() {
         consumers.forEach(DefaultConsumer::checkNotInHandler);
+        queues.forEach(DefaultQueueConsumer::checkNotInHandler);
         producers.forEach(DefaultProducer::checkNotInCallback);
         processors.forEach(DefaultTransactionalProcessor::checkNotInHandler);
         transactionalProducers.forEach(DefaultTransactionalProducer::checkNotInCallback);
         List<Runnable> steps = new ArrayList<>();
+        queues.forEach(DefaultQueueConsumer::beginClose);
+        queues.forEach(queue -> steps.add(queue::close));
         processors.forEach(processor -> steps.add(processor::close));
         transactionalProducers.forEach(producer -> steps.add(producer::close));
         consumers.forEach(consumer -> steps.add(consumer::close));

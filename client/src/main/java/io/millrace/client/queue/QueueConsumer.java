@@ -17,6 +17,8 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>The consumer requests messages only on demand, so a slow application leaves them to the other members. It renews
  * leases and reconnects in the background. A permanent error, such as NOT_AUTHORIZED, fails all later calls.
+ *
+ * <p>Futures complete on the client's threads. A callback that blocks delays other futures of this consumer.
  */
 public interface QueueConsumer extends AutoCloseable {
     /**

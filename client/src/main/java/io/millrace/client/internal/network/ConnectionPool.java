@@ -130,6 +130,33 @@ public final class ConnectionPool implements AutoCloseable {
     }
 
     /**
+     * Opens a long-lived stream, and sends its first request.
+     *
+     * @param timeout the timeout for the first response
+     * @param onResponse receives the later responses, in order
+     */
+    public <ReqT, RespT> CompletableFuture<SessionStream<ReqT, RespT>> openSession(
+            HostPort address,
+            MethodDescriptor<ReqT, RespT> method,
+            ReqT request,
+            Duration timeout,
+            Consumer<RespT> onResponse) {
+        if (closed) {
+            return CompletableFuture.failedFuture(RetryingCaller.closedError());
+        }
+        Connection connection = connectionTo(address);
+        var stream = new GrpcSessionStream<>(connection.channel, address, method, onResponse);
+        Futures.onComplete(stream.ended(), done -> {}, failure -> {
+            recordReachability(address, connection, !failure.errorCode().isConnectionError());
+            onSecurityFailure(connection, failure);
+        });
+        return stream.start(request, timeout, timers).thenApply(opened -> {
+            recordReachability(address, connection, true);
+            return opened;
+        });
+    }
+
+    /**
      * Sends a produce request once. Requests to the same address arrive in call order.
      *
      * @param timeout the timeout of this attempt

@@ -1,0 +1,112 @@
+package io.millrace.client.internal.queue;
+
+import io.grpc.MethodDescriptor;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.queue.DeadLetter;
+import io.millrace.client.queue.QueueAdmin;
+import io.millrace.client.queue.ShareGroupDescription;
+import io.millrace.client.queue.ShareGroupListing;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
+import io.millrace.protocol.v1.DeleteShareGroupRequest;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
+import io.millrace.protocol.v1.GetDeadLetterRequest;
+import io.millrace.protocol.v1.ListDeadLettersRequest;
+import io.millrace.protocol.v1.ListDeadLettersResponse;
+import io.millrace.protocol.v1.ListShareGroupsRequest;
+import io.millrace.protocol.v1.PurgeDeadLettersRequest;
+import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+
+/** The implementation of {@link QueueAdmin}. */
+public final class DefaultQueueAdmin implements QueueAdmin {
+    private static final int PAGE_SIZE_MAX = 1000;
+
+    private final ClientSettings settings;
+    private final RetryingCaller caller;
+
+    public DefaultQueueAdmin(ClientSettings settings, RetryingCaller caller) {
+        this.settings = settings;
+        this.caller = caller;
+    }
+
+    @Override
+    public List<ShareGroupListing> listGroups() {
+        return read(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
+                .getGroupsList()
+                .stream()
+                .map(group -> new ShareGroupListing(group.getGroup(), group.getMembers(), group.getPaused()))
+                .toList();
+    }
+
+    @Override
+    public ShareGroupDescription describeGroup(String group) {
+        var request = DescribeShareGroupRequest.newBuilder().setGroup(group);
+        return QueueResponses.description(read(QueueServiceGrpc.getDescribeShareGroupMethod(), request.build()));
+    }
+
+    @Override
+    public Map<String, String> alterGroup(String group, Map<String, String> changes, Collection<String> reset) {
+        var request = AlterShareGroupRequest.newBuilder().setGroup(group).putAllSettings(changes).addAllReset(reset);
+        return QueueResponses.sorted(
+                change(QueueServiceGrpc.getAlterShareGroupMethod(), request.build()).getSettingsMap());
+    }
+
+    @Override
+    public void deleteGroup(String group) {
+        var request = DeleteShareGroupRequest.newBuilder().setGroup(group);
+        change(QueueServiceGrpc.getDeleteShareGroupMethod(), request.build());
+    }
+
+    @Override
+    public List<DeadLetter> listDeadLetters(String group, String topic, int limit) {
+        if (limit < 1) {
+            throw new IllegalArgumentException("limit is " + limit + ", but must be at least 1");
+        }
+        var request = ListDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
+        List<DeadLetter> found = new ArrayList<>();
+        do {
+            request.setLimit(Math.min(limit - found.size(), PAGE_SIZE_MAX));
+            ListDeadLettersResponse page = read(QueueServiceGrpc.getListDeadLettersMethod(), request.build());
+            page.getDeadLettersList().forEach(letter -> found.add(QueueResponses.deadLetter(topic, letter)));
+            request.setPageToken(page.getNextPageToken());
+        } while (found.size() < limit && !request.getPageToken().isEmpty());
+        return List.copyOf(found);
+    }
+
+    @Override
+    public DeadLetter deadLetter(String topic, int partition, long offset) {
+        var request = GetDeadLetterRequest.newBuilder().setTopic(topic).setPartition(partition).setOffset(offset);
+        return QueueResponses.deadLetter(topic, read(QueueServiceGrpc.getGetDeadLetterMethod(), request.build()));
+    }
+
+    @Override
+    public void redriveDeadLetters(String group, String topic) {
+        var request = RedriveDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
+        change(QueueServiceGrpc.getRedriveDeadLettersMethod(), request.build());
+    }
+
+    @Override
+    public void purgeDeadLetters(String group, String topic) {
+        var request = PurgeDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
+        change(QueueServiceGrpc.getPurgeDeadLettersMethod(), request.build());
+    }
+
+    private <ReqT, RespT> RespT read(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.read(method, request));
+    }
+
+    /** A change is not repeated after an unknown outcome. A second purge, for example, could discard more. */
+    private <ReqT, RespT> RespT change(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        Duration timeout = settings.timeout();
+        return Futures.await(caller.call(new RetryingCaller.Request<>(
+                        method, request, RetryingCaller.Route.AnyBroker.ANY, false, timeout, timeout)))
+                .message();
+    }
+}

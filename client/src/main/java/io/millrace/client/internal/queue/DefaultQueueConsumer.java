@@ -1,0 +1,454 @@
+package io.millrace.client.internal.queue;
+
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.util.Durations;
+import io.millrace.client.internal.util.Timers;
+import io.millrace.client.queue.MessageHandler;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.client.queue.QueueSettings;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.LeasedMessages;
+import io.millrace.protocol.v1.QueueSubscription;
+import io.millrace.protocol.v1.ReceiveRequest;
+import io.millrace.protocol.v1.ReceiveResponse;
+import io.millrace.protocol.v1.Settlement;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The implementation of {@link QueueConsumer}. An event changes the state under the lock and schedules {@link #flush},
+ * so that events that are close together share one request. The application's futures complete outside the lock.
+ *
+ * <p>Invariant: the leased messages and the unused credits together never exceed {@link QueueSettings#inFlightMax}.
+ */
+public final class DefaultQueueConsumer implements QueueConsumer {
+    /** The resolution of renewals and timeouts. The timer runs only while messages are leased. */
+    private static final Duration TICK = Duration.ofMillis(100);
+
+    private static final int CREDITS_MAX = 1_000_000;
+
+    private enum State {
+        OPEN,
+        /** Waiting for running handlers. */
+        DRAINING,
+        /** Waiting for confirmations, and then for the end of the stream. */
+        LEAVING
+    }
+
+    private record Demand(int messagesMax, CompletableFuture<List<QueueMessage>> result) {}
+
+    final Object lock = new Object();
+
+    private final QueueSettings settings;
+    private final ClientSettings clientSettings;
+    private final Executor executor;
+    private final Timers timers;
+    private final QueueConnection connection;
+    private final SettlementQueue settlements;
+    private final CompletableFuture<Void> ready = new CompletableFuture<>();
+    private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    private final Set<Delivery> leased = new LinkedHashSet<>();
+    /** The leased messages that the application has not received. */
+    private final Deque<Delivery> buffered = new ArrayDeque<>();
+
+    private final Deque<Demand> demands = new ArrayDeque<>();
+    /** The completions of the application's futures, which the next flush runs. */
+    private final List<Runnable> completions = new ArrayList<>();
+
+    private State state = State.OPEN;
+    private int credits;
+    /** Whether the application has taken messages since the last grant. A stalled application does not prefetch. */
+    private boolean consumed;
+
+    private boolean flushScheduled;
+    private boolean tickScheduled;
+    private volatile @Nullable HandlerPool handlers;
+    private volatile @Nullable MillraceException failure;
+
+    DefaultQueueConsumer(
+            QueueSettings settings,
+            ClientSettings clientSettings,
+            QueueConnection.Connector connector,
+            Executor executor,
+            Timers timers,
+            RandomGenerator random) {
+        this.settings = settings;
+        this.clientSettings = clientSettings;
+        this.executor = executor;
+        this.timers = timers;
+        IntFunction<Duration> backoff = failures -> clientSettings.retryPolicy().backoff(failures, random);
+        this.settlements = new SettlementQueue(timers, backoff);
+        this.connection = new QueueConnection(lock, connector, timers, backoff, new StreamEvents());
+        connection.connect();
+    }
+
+    /** Creates a consumer, which joins its group in the background. */
+    public static DefaultQueueConsumer open(
+            String group,
+            List<String> topics,
+            QueueSettings settings,
+            ClientSettings clientSettings,
+            RetryingCaller caller,
+            Timers timers,
+            RandomGenerator random) {
+        if (group.isEmpty() || topics.isEmpty()) {
+            throw new IllegalArgumentException("A queue consumer needs a group name and at least one topic");
+        }
+        QueueSubscription subscription =
+                QueueSubscription.newBuilder().setGroup(group).addAllTopics(topics).build();
+        QueueConnection.Connector connector = QueueConnection.connector(subscription, clientSettings, caller);
+        return new DefaultQueueConsumer(settings, clientSettings, connector, caller.executor(), timers, random);
+    }
+
+    /** Runs the action once this consumer is closed. */
+    public void whenClosed(Runnable action) {
+        var unused = closed.thenRun(action);
+    }
+
+    @Override
+    public CompletableFuture<Void> ready() {
+        return ready.copy();
+    }
+
+    @Override
+    public List<QueueMessage> receive(int messagesMax, Duration timeout) {
+        CompletableFuture<List<QueueMessage>> result = receiveAsync(messagesMax);
+        try {
+            return Futures.await(
+                    result.completeOnTimeout(List.of(), Durations.bounded(timeout).toNanos(), TimeUnit.NANOSECONDS));
+        } catch (MillraceException e) {
+            // Messages that arrived together with an interrupt are still returned.
+            if (result.cancel(false) || result.isCompletedExceptionally()) {
+                throw e;
+            }
+            return result.join();
+        }
+    }
+
+    @Override
+    public CompletableFuture<List<QueueMessage>> receiveAsync(int messagesMax) {
+        if (messagesMax < 1) {
+            throw new IllegalArgumentException("messagesMax is " + messagesMax + ", but must be at least 1");
+        }
+        synchronized (lock) {
+            if (state != State.OPEN) {
+                return CompletableFuture.failedFuture(closeCause());
+            }
+            demands.removeIf(demand -> demand.result().isDone());
+            List<Delivery> available = demands.isEmpty() ? take(messagesMax) : List.of();
+            CompletableFuture<List<QueueMessage>> result = new CompletableFuture<>();
+            if (available.isEmpty()) {
+                demands.add(new Demand(messagesMax, result));
+            } else {
+                result.complete(List.copyOf(available));
+            }
+            scheduleFlush();
+            return result;
+        }
+    }
+
+    @Override
+    public void process(MessageHandler handler) {
+        CompletableFuture<Void> done = processAsync(handler);
+        try {
+            Futures.await(done);
+        } finally {
+            close();
+        }
+    }
+
+    @Override
+    public CompletableFuture<Void> processAsync(MessageHandler handler) {
+        synchronized (lock) {
+            if (handlers != null) {
+                throw new IllegalStateException("This queue consumer already has a handler");
+            }
+            handlers = new HandlerPool(
+                    settings.workers(),
+                    this,
+                    handler,
+                    thrown -> fail(new MillraceException(
+                            ErrorCode.INTERNAL_ERROR, "the handler threw " + thrown, Map.of(), false, null, thrown)));
+        }
+        return closed.thenRun(() -> {
+            if (failure != null) {
+                throw failure;
+            }
+        });
+    }
+
+    @Override
+    public CompletableFuture<Void> closeAsync() {
+        beginClose();
+        return closed.copy();
+    }
+
+    @Override
+    public void close() {
+        beginClose();
+        if (!isInHandler()) {
+            closed.join();
+        }
+    }
+
+    /** Throws if a handler is the caller, because closing the client would drop its acknowledgement. */
+    public void checkNotInHandler() {
+        if (isInHandler()) {
+            throw new IllegalStateException("A message handler cannot close the client. Close the queue consumer");
+        }
+    }
+
+    private boolean isInHandler() {
+        return handlers != null && handlers.ownsCurrentThread();
+    }
+
+    /** Starts to close this consumer. */
+    public void beginClose() {
+        synchronized (lock) {
+            if (state != State.OPEN) {
+                scheduleFlush(); // The caller may be a callback that blocks the current flush.
+                return;
+            }
+            state = State.DRAINING;
+            MillraceException cause = closeCause();
+            completions.add(() -> ready.completeExceptionally(cause));
+            demands.forEach(demand -> completions.add(() -> demand.result().completeExceptionally(cause)));
+            demands.clear();
+            if (handlers == null) {
+                leave();
+            } else {
+                var unused = handlers.stopped().thenRun(this::leave);
+                timers.schedule(settings.shutdownTimeout(), this::leave);
+                scheduleFlush();
+            }
+        }
+    }
+
+    private void leave() {
+        synchronized (lock) {
+            if (state == State.LEAVING) {
+                return;
+            }
+            state = State.LEAVING;
+            MillraceException cause = closeCause();
+            List.copyOf(leased).forEach(delivery -> delivery.abandon(cause));
+            buffered.clear();
+            if (handlers != null) {
+                handlers.interrupt();
+            }
+            scheduleFlush();
+        }
+    }
+
+    private void fail(MillraceException cause) {
+        synchronized (lock) {
+            if (failure == null) {
+                failure = cause;
+            }
+            beginClose();
+        }
+    }
+
+    private MillraceException closeCause() {
+        return failure != null
+                ? failure
+                : new MillraceException(ErrorCode.CLOSED, "the queue consumer is closed", Map.of());
+    }
+
+    long nanoTime() {
+        return timers.nanoTime();
+    }
+
+    /** Queues a settlement. The callback runs under the lock, before the returned future completes. */
+    CompletableFuture<Void> submit(Settlement action, long offset, Consumer<Optional<MillraceException>> onResult) {
+        CompletableFuture<Void> result = new CompletableFuture<>();
+        settlements.add(action, offset, error -> {
+            onResult.accept(error);
+            completions.add(() -> error.ifPresentOrElse(result::completeExceptionally, () -> result.complete(null)));
+        });
+        scheduleFlush();
+        return result;
+    }
+
+    void forget(Delivery delivery) {
+        leased.remove(delivery);
+    }
+
+    private List<Delivery> take(int messagesMax) {
+        List<Delivery> taken = new ArrayList<>();
+        long nowNanos = nanoTime();
+        while (taken.size() < messagesMax && !buffered.isEmpty()) {
+            Delivery next = buffered.removeFirst();
+            if (next.startProcessing(nowNanos)) {
+                taken.add(next);
+                consumed = true;
+            }
+        }
+        return taken;
+    }
+
+    private void scheduleFlush() {
+        if (!flushScheduled) {
+            flushScheduled = true;
+            executor.execute(this::flush);
+        }
+    }
+
+    /** Serves the waiting receivers, sends credits and settlements, and completes futures. */
+    private void flush() {
+        List<Runnable> due;
+        synchronized (lock) {
+            flushScheduled = false;
+            serveDemands();
+            sendRequest();
+            if (state == State.LEAVING && settlements.isEmpty()) {
+                completions.add(this::disconnect); // Last, so that closing completes after the confirmations.
+            } else if (!tickScheduled && !(leased.isEmpty() && settlements.isEmpty())) {
+                tickScheduled = true;
+                timers.schedule(TICK, this::tick);
+            }
+            due = List.copyOf(completions);
+            completions.clear();
+        }
+        due.forEach(Runnable::run);
+    }
+
+    private void disconnect() {
+        synchronized (lock) {
+            connection.close(clientSettings.attemptTimeout(), () -> executor.execute(() -> closed.complete(null)));
+        }
+    }
+
+    private void serveDemands() {
+        while (!demands.isEmpty() && !buffered.isEmpty()) {
+            Demand demand = demands.getFirst();
+            List<Delivery> taken = demand.result().isDone() ? List.of() : take(demand.messagesMax());
+            if (!taken.isEmpty() || demand.result().isDone()) {
+                demands.removeFirst();
+                completions.add(() -> {
+                    if (!demand.result().complete(List.copyOf(taken))) {
+                        putBack(taken);
+                    }
+                });
+            }
+        }
+    }
+
+    /** Returns the messages of a request that was withdrawn just before it completed. */
+    private void putBack(List<Delivery> taken) {
+        synchronized (lock) {
+            for (int i = taken.size() - 1; i >= 0; i--) {
+                buffered.addFirst(taken.get(i));
+            }
+            scheduleFlush();
+        }
+    }
+
+    private void sendRequest() {
+        var stream = connection.stream();
+        if (stream == null) {
+            return;
+        }
+        ReceiveRequest.Builder request = ReceiveRequest.newBuilder().setCredits(grantCredits());
+        settlements.drainTo(request);
+        if (request.getCredits() > 0 || request.getSettlementsCount() > 0) {
+            stream.send(request.build());
+        }
+    }
+
+    private int grantCredits() {
+        if (state != State.OPEN || (demands.isEmpty() && !consumed)) {
+            return 0;
+        }
+        // A withdrawn request counts once. Otherwise, polling with a timeout of zero would never get a message.
+        long wanted = demands.stream().mapToLong(Demand::messagesMax).sum() + settings.prefetch() - buffered.size();
+        demands.removeIf(demand -> demand.result().isDone());
+        consumed = false;
+        int allowed = Math.min(settings.inFlightMax() - leased.size(), CREDITS_MAX);
+        int granted = (int) Math.max(0, Math.min(wanted, allowed) - credits);
+        credits += granted;
+        return granted;
+    }
+
+    private void tick() {
+        synchronized (lock) {
+            tickScheduled = false;
+            long nowNanos = nanoTime();
+            List.copyOf(leased).forEach(delivery -> delivery.onTick(nowNanos, settings.processingTimeout()));
+            buffered.removeIf(delivery -> !delivery.isHeld());
+            expireSettlements();
+            var stream = connection.stream();
+            if (stream != null && settlements.isOverdue(clientSettings.attemptTimeout())) {
+                stream.cancel("Timed out waiting for the result of a settlement");
+            }
+            scheduleFlush();
+        }
+    }
+
+    private void expireSettlements() {
+        Duration timeout = clientSettings.timeout();
+        settlements.failOlderThan(
+                timeout,
+                () -> new MillraceException(
+                        ErrorCode.REQUEST_TIMED_OUT,
+                        "no broker confirmed the settlement within " + timeout.toMillis() + " ms",
+                        Map.of()));
+    }
+
+    private final class StreamEvents implements QueueConnection.Listener {
+        @Override
+        public void onConnected() {
+            completions.add(() -> ready.complete(null));
+            scheduleFlush();
+        }
+
+        @Override
+        public void onResponse(ReceiveResponse response) {
+            response.getResultsList().forEach(settlements::onResult);
+            for (LeasedMessages messages : response.getMessagesList()) {
+                credits -= messages.getRecordsCount();
+                TopicPartition partition = new TopicPartition(messages.getTopic(), messages.getPartition());
+                for (int i = 0; i < messages.getRecordsCount() && state != State.LEAVING; i++) {
+                    Delivery delivery = new Delivery(DefaultQueueConsumer.this, messages, partition, i);
+                    leased.add(delivery);
+                    buffered.add(delivery);
+                }
+            }
+            scheduleFlush();
+        }
+
+        @Override
+        public void onDisconnected() {
+            credits = 0;
+            settlements.onDisconnected();
+            expireSettlements();
+        }
+
+        @Override
+        public void onFailed(MillraceException cause) {
+            fail(cause);
+            leave();
+            settlements.failOlderThan(Duration.ZERO, () -> cause);
+            scheduleFlush();
+        }
+    }
+}

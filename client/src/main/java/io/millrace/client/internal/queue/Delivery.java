@@ -1,0 +1,233 @@
+package io.millrace.client.internal.queue;
+
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.queue.MessageHandler;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.LeasedMessages;
+import io.millrace.protocol.v1.Settlement;
+import io.millrace.protocol.v1.Settlement.Action;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A leased message with its deadlines. The consumer's lock guards its state. */
+final class Delivery implements QueueMessage {
+    private static final Logger LOG = LoggerFactory.getLogger(Delivery.class);
+    private static final int REASON_CHARS_MAX = 256;
+    private static final Duration DELAY_MAX = Duration.ofDays(7);
+    /** Renewing after a third of the lease leaves time for a coordinator failover. */
+    private static final int RENEWALS_PER_LEASE = 3;
+
+    private final DefaultQueueConsumer consumer;
+    private final ConsumerRecord record;
+    private final long topicId;
+    private final int deliveryCount;
+    private final long leaseNanos;
+
+    private long leasedAtNanos;
+    private long progressAtNanos;
+    private boolean settled;
+    /** Why the application can no longer settle the message. */
+    private @Nullable MillraceException lost;
+
+    private @Nullable CompletableFuture<Void> renewal;
+    private @Nullable Thread handlerThread;
+
+    Delivery(DefaultQueueConsumer consumer, LeasedMessages messages, TopicPartition partition, int index) {
+        this.consumer = consumer;
+        this.record = QueueResponses.record(partition, messages.getRecords(index));
+        this.topicId = messages.getTopicId();
+        this.deliveryCount = messages.getDeliveryCounts(index);
+        this.leaseNanos = TimeUnit.MILLISECONDS.toNanos(Integer.toUnsignedLong(messages.getLeaseMillis()));
+        this.leasedAtNanos = consumer.nanoTime();
+        this.progressAtNanos = leasedAtNanos;
+    }
+
+    @Override
+    public ConsumerRecord record() {
+        return record;
+    }
+
+    @Override
+    public int deliveryCount() {
+        return deliveryCount;
+    }
+
+    @Override
+    public CompletableFuture<Void> ack() {
+        return settle(action(Action.ACKNOWLEDGE, ""));
+    }
+
+    @Override
+    public CompletableFuture<Void> release(String reason) {
+        return settle(action(Action.RELEASE, reason));
+    }
+
+    @Override
+    public CompletableFuture<Void> release(Duration delay) {
+        if (delay.isNegative() || delay.compareTo(DELAY_MAX) > 0) {
+            throw new IllegalArgumentException(
+                    "delay is " + delay + ", but must be between 0 and " + DELAY_MAX.toDays() + " days");
+        }
+        return settle(action(Action.RELEASE, "").setDelayMillis((int) delay.toMillis()));
+    }
+
+    @Override
+    public CompletableFuture<Void> reject(String reason) {
+        return settle(action(Action.REJECT, reason));
+    }
+
+    @Override
+    public CompletableFuture<Void> renew() {
+        synchronized (consumer.lock) {
+            checkNotSettled();
+            progressAtNanos = consumer.nanoTime();
+            return lost == null ? renewLease().copy() : CompletableFuture.failedFuture(lost);
+        }
+    }
+
+    /** Starts the processing timeout. Returns false if the message must not be given to the application. */
+    boolean startProcessing(long nowNanos) {
+        checkLease(nowNanos);
+        progressAtNanos = nowNanos;
+        return isHeld();
+    }
+
+    boolean isHeld() {
+        return !settled && lost == null;
+    }
+
+    /** Renews the lease when that is due, or gives the message up. */
+    void onTick(long nowNanos, Duration processingTimeout) {
+        checkLease(nowNanos);
+        if (isHeld() && nowNanos - progressAtNanos >= processingTimeout.toNanos()) {
+            String reason = "not processed within the processingTimeout of " + processingTimeout.toMillis() + " ms";
+            LOG.warn("Releasing {}: {}", this, reason);
+            markLost(leaseError("was " + reason));
+            logFailure(submit(action(Action.RELEASE, reason)));
+        } else if (isHeld() && nowNanos - leasedAtNanos >= leaseNanos / RENEWALS_PER_LEASE) {
+            var unused = renewLease();
+        }
+    }
+
+    /** Gives the message up without a request. The broker takes it back when the lease or the membership ends. */
+    void abandon(MillraceException cause) {
+        if (isHeld()) {
+            markLost(cause);
+            consumer.forget(this);
+        }
+    }
+
+    /** Runs the handler on this thread, and settles the message as {@link MessageHandler} describes. */
+    void runHandler(MessageHandler handler) {
+        synchronized (consumer.lock) {
+            if (!isHeld()) {
+                return;
+            }
+            handlerThread = Thread.currentThread();
+        }
+        try {
+            handler.handle(this);
+            finishHandler(action(Action.ACKNOWLEDGE, ""));
+        } catch (Throwable thrown) {
+            finishHandler(action(Action.RELEASE, thrown.toString()));
+            LOG.warn("The handler failed on delivery {} of {}", deliveryCount, this, thrown);
+            if (thrown instanceof Error error) {
+                throw error;
+            }
+        }
+    }
+
+    private void finishHandler(Settlement.Builder outcome) {
+        synchronized (consumer.lock) {
+            handlerThread = null;
+            Thread.interrupted(); // An interrupt for this message must not reach the next one.
+            if (isHeld()) {
+                logFailure(settle(outcome));
+            }
+        }
+    }
+
+    private void checkLease(long nowNanos) {
+        if (isHeld() && nowNanos - leasedAtNanos >= leaseNanos) {
+            abandon(leaseError("is no longer leased, because the lease could not be renewed in time"));
+        }
+    }
+
+    private void markLost(MillraceException cause) {
+        lost = cause;
+        if (handlerThread != null) {
+            handlerThread.interrupt();
+        }
+    }
+
+    private CompletableFuture<Void> renewLease() {
+        if (renewal == null) {
+            long requestedNanos = consumer.nanoTime();
+            renewal = consumer.submit(action(Action.RENEW, "").build(), record.offset(), failure -> {
+                renewal = null;
+                if (failure.isEmpty()) {
+                    leasedAtNanos = requestedNanos;
+                } else if (!failure.get().isRetriable()) {
+                    abandon(failure.get());
+                }
+            });
+        }
+        return renewal;
+    }
+
+    private CompletableFuture<Void> settle(Settlement.Builder action) {
+        synchronized (consumer.lock) {
+            checkNotSettled();
+            settled = true;
+            return lost == null ? submit(action) : CompletableFuture.failedFuture(lost);
+        }
+    }
+
+    private CompletableFuture<Void> submit(Settlement.Builder action) {
+        return consumer.submit(action.build(), record.offset(), failure -> consumer.forget(this));
+    }
+
+    private void checkNotSettled() {
+        if (settled) {
+            throw new IllegalStateException(this + " is already acknowledged, released or rejected");
+        }
+    }
+
+    private Settlement.Builder action(Action action, String reason) {
+        return Settlement.newBuilder()
+                .setTopic(record.topic())
+                .setTopicId(topicId)
+                .setPartition(record.partition())
+                .setDeliveryCount(deliveryCount)
+                .setAction(action)
+                .setReason(
+                        reason.codePointCount(0, reason.length()) <= REASON_CHARS_MAX
+                                ? reason
+                                : reason.substring(0, reason.offsetByCodePoints(0, REASON_CHARS_MAX)));
+    }
+
+    private MillraceException leaseError(String problem) {
+        return new MillraceException(ErrorCode.LEASE_EXPIRED, this + " " + problem, Map.of());
+    }
+
+    private void logFailure(CompletableFuture<Void> confirmation) {
+        Futures.onComplete(
+                confirmation,
+                done -> {},
+                failure -> LOG.warn("Cannot settle {}, which may be delivered again: {}", this, failure.getMessage()));
+    }
+
+    @Override
+    public String toString() {
+        return "offset " + record.offset() + " of " + record.topicPartition();
+    }
+}

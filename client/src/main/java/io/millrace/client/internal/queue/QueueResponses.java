@@ -1,0 +1,71 @@
+package io.millrace.client.internal.queue;
+
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.queue.DeadLetter;
+import io.millrace.client.queue.ShareGroupDescription;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.Header;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** The conversions from the responses of the queue service to the client's types. */
+final class QueueResponses {
+    private QueueResponses() {}
+
+    static ConsumerRecord record(TopicPartition partition, io.millrace.protocol.v1.Record record) {
+        List<Header> headers = new ArrayList<>(record.getHeadersCount());
+        for (var header : record.getHeadersList()) {
+            headers.add(new Header(header.getKey(), header.hasValue() ? ByteStrings.toBytes(header.getValue()) : null));
+        }
+        return new ConsumerRecord(
+                partition,
+                record.getOffset(),
+                record.getTimestampMillis(),
+                record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null,
+                record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null,
+                headers);
+    }
+
+    static DeadLetter deadLetter(String topic, io.millrace.protocol.v1.DeadLetter letter) {
+        return new DeadLetter(
+                record(new TopicPartition(topic + ".dlq", letter.getPartition()), letter.getRecord()),
+                letter.getGroup(),
+                letter.getOriginalPartition(),
+                letter.getOriginalOffset(),
+                letter.getFailureReason(),
+                letter.getRetryCount());
+    }
+
+    static ShareGroupDescription description(io.millrace.protocol.v1.ShareGroupDescription group) {
+        return new ShareGroupDescription(
+                group.getGroup(),
+                sorted(group.getSettingsMap()),
+                group.getPaused(),
+                group.getCoordinator(),
+                group.getMembersList().stream()
+                        .map(member -> new ShareGroupDescription.Member(
+                                member.getMemberId(),
+                                member.getClientId(),
+                                List.copyOf(member.getTopicsList()),
+                                member.getLeased()))
+                        .toList(),
+                group.getPartitionsList().stream()
+                        .map(partition -> new ShareGroupDescription.Progress(
+                                new TopicPartition(partition.getTopic(), partition.getPartition()),
+                                partition.getStartOffset(),
+                                partition.getBacklog(),
+                                partition.getLeased(),
+                                partition.getDelayed(),
+                                partition.getDeadLettered(),
+                                partition.getLost()))
+                        .toList());
+    }
+
+    static Map<String, String> sorted(Map<String, String> settings) {
+        return Collections.unmodifiableMap(new TreeMap<>(settings));
+    }
+}

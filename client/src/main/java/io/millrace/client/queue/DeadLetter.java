@@ -1,0 +1,16 @@
+package io.millrace.client.queue;
+
+import io.millrace.client.consumer.ConsumerRecord;
+
+/**
+ * A message that a share group failed to process. Immutable.
+ *
+ * @param record the record in the dead-letter topic, with its position there
+ * @param group the group that failed
+ * @param originalPartition the partition in the original topic
+ * @param originalOffset the offset in the original topic
+ * @param reason why the last delivery failed
+ * @param retries the number of deliveries after the first
+ */
+public record DeadLetter(
+        ConsumerRecord record, String group, int originalPartition, long originalOffset, String reason, int retries) {}

@@ -1,0 +1,98 @@
+package io.millrace.client.queue;
+
+import io.millrace.client.common.MillraceException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The client that manages share groups and their dead letters. Methods block, and report errors as
+ * {@link MillraceException}. A change is not retried after an unknown outcome. Thread-safe.
+ */
+public interface QueueAdmin {
+    /**
+     * Lists the share groups that the caller may describe.
+     *
+     * @return the groups, ordered by name
+     */
+    List<ShareGroupListing> listGroups();
+
+    /**
+     * Describes a share group.
+     *
+     * @param group the group's name
+     * @return its settings, members and progress
+     * @throws MillraceException UNKNOWN_GROUP
+     */
+    ShareGroupDescription describeGroup(String group);
+
+    /**
+     * Changes settings of a share group; see {@link #alterGroup(String, Map, Collection)}.
+     *
+     * @param group the group's name
+     * @param changes the new values by name
+     * @return all settings after the change
+     */
+    default Map<String, String> alterGroup(String group, Map<String, String> changes) {
+        return alterGroup(group, changes, List.of());
+    }
+
+    /**
+     * Changes settings of a share group, and creates the group if it does not exist.
+     *
+     * @param group the group's name
+     * @param changes the new values by name, such as {@code ordering=key}; the guide to work queues lists them
+     * @param reset the names of the settings that return to their defaults
+     * @return all settings after the change
+     * @throws MillraceException INVALID_REQUEST for an unknown name or an invalid value
+     */
+    Map<String, String> alterGroup(String group, Map<String, String> changes, Collection<String> reset);
+
+    /**
+     * Deletes a share group with its settings and progress. Its dead letters stay in their topics.
+     *
+     * @param group the group's name
+     * @throws MillraceException UNKNOWN_GROUP, or GROUP_NOT_EMPTY if it has members
+     */
+    void deleteGroup(String group);
+
+    /**
+     * Lists the dead letters that were neither redriven nor purged.
+     *
+     * @param group the group that failed to process them
+     * @param topic the original topic
+     * @param limit the maximum number to return; at least 1
+     * @return the dead letters without values and headers, ordered by their position in the dead-letter topic
+     * @throws MillraceException UNKNOWN_GROUP
+     */
+    List<DeadLetter> listDeadLetters(String group, String topic, int limit);
+
+    /**
+     * Reads one dead letter.
+     *
+     * @param topic the original topic
+     * @param partition the partition of the dead-letter topic
+     * @param offset the offset in the dead-letter topic
+     * @return the dead letter with its value and headers
+     * @throws MillraceException if there is no dead letter at this position
+     */
+    DeadLetter deadLetter(String topic, int partition, long offset);
+
+    /**
+     * Delivers the current dead letters of a group again, to that group only. Returns once the request is durable.
+     *
+     * @param group the group that failed to process them
+     * @param topic the original topic
+     * @throws MillraceException UNKNOWN_GROUP
+     */
+    void redriveDeadLetters(String group, String topic);
+
+    /**
+     * Discards the current dead letters of a group. The records stay in their topic until retention removes them.
+     *
+     * @param group the group that failed to process them
+     * @param topic the original topic
+     * @throws MillraceException UNKNOWN_GROUP
+     */
+    void purgeDeadLetters(String group, String topic);
+}

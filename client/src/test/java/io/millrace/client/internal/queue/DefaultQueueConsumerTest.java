@@ -1,0 +1,388 @@
+package io.millrace.client.internal.queue;
+
+import static io.millrace.client.ClientFixture.failureOf;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.common.Transport;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.SessionStream;
+import io.millrace.client.internal.util.Timers;
+import io.millrace.client.queue.MessageHandler;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.client.queue.QueueSettings;
+import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.LeasedMessages;
+import io.millrace.protocol.v1.QueueSubscribed;
+import io.millrace.protocol.v1.ReceiveRequest;
+import io.millrace.protocol.v1.ReceiveResponse;
+import io.millrace.protocol.v1.Settlement;
+import io.millrace.protocol.v1.Settlement.Action;
+import io.millrace.protocol.v1.SettlementResult;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Random;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Tests the queue consumer against a scripted stream, in virtual time. The test's thread runs all client tasks. */
+@Timeout(60)
+class DefaultQueueConsumerTest {
+    private static final Duration LEASE = Duration.ofSeconds(30);
+    private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final ClientSettings CLIENT = new ClientSettings(
+            HostPort.parseList("localhost:1"),
+            Duration.ofSeconds(30),
+            Duration.ofSeconds(10),
+            SECOND,
+            SECOND,
+            RetryPolicy.DEFAULT,
+            "",
+            Transport.GRPC);
+
+    private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+    private final ManualTimers timers = new ManualTimers();
+    private final List<String> joinedAs = new ArrayList<>();
+    private final List<Settlement> sent = new ArrayList<>();
+    private FakeStream stream = new FakeStream(response -> {});
+    private boolean confirming = true;
+    private @Nullable ErrorCode connectError;
+
+    @Test
+    void creditsFollowDemandUpToTheInFlightLimit() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withPrefetch(1).withInFlightMax(4));
+        assertThat(queue.ready()).isCompleted();
+        assertThat(stream.credits).isZero();
+
+        var first = queue.receiveAsync(2);
+        runTasks();
+        assertThat(stream.credits).isEqualTo(3);
+        stream.deliver(0, 1, 2);
+        assertThat(first.join()).hasSize(2);
+        assertThat(queue.receiveAsync(9).join()).hasSize(1);
+        assertThat(queue.receiveAsync(9)).isNotDone();
+        runTasks();
+        assertThat(stream.credits).isEqualTo(1);
+
+        var acks = first.join().stream().map(QueueMessage::ack).toList();
+        runTasks();
+        assertThat(acks).allMatch(CompletableFuture::isDone);
+        assertThat(sent).extracting(Settlement::getOffsetsList).containsExactly(List.of(0L, 1L));
+        assertThat(stream.credits).isEqualTo(3);
+    }
+
+    @Test
+    void requestThatIsWithdrawnWhileItIsServedLosesNoMessage() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT);
+        var first = queue.receiveAsync(1);
+        var second = queue.receiveAsync(1);
+        var cancelled = first.thenApply(messages -> second.cancel(false));
+        runTasks();
+        stream.deliver(0, 1);
+
+        assertThat(cancelled).isCompletedWithValue(true);
+        assertThat(queue.receive(9, Duration.ZERO).get(0).record().offset()).isEqualTo(1);
+    }
+
+    @Test
+    void acknowledgementIsRepeatedOnANewStreamOfTheSameMember() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT);
+        QueueMessage message = receiveOne(queue);
+        confirming = false;
+        var ack = message.ack();
+        assertThat(queue.receiveAsync(5)).isNotDone();
+        advance(SECOND);
+        assertThat(ack).isNotDone();
+
+        confirming = true;
+        advance(CLIENT.attemptTimeout());
+
+        assertThat(ack).isCompleted();
+        assertThat(joinedAs).containsExactly("", "member");
+        assertThat(stream.credits).isEqualTo(5);
+        assertThatThrownBy(message::ack).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void errorAfterAnUnknownOutcomeIsReportedAsUnknown() {
+        confirming = false;
+        var ack = receiveOne(open(QueueSettings.DEFAULT)).ack();
+        runTasks();
+        stream.refuse(ErrorReason.OUTCOME_UNKNOWN);
+        assertThat(sent).hasSize(1);
+        advance(SECOND);
+        assertThat(sent).hasSize(2);
+        stream.refuse(ErrorReason.LEASE_EXPIRED);
+
+        assertThat(failureOf(ack).errorCode()).isEqualTo(ErrorCode.LEASE_EXPIRED);
+        assertThat(failureOf(ack).isOutcomeUnknown()).isTrue();
+    }
+
+    @Test
+    void outageExpiresAcknowledgementsAndPrefetchedMessagesButNotTheConsumer() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withPrefetch(1));
+        QueueMessage message = receiveOne(queue);
+        stream.deliver(1);
+        connectError = ErrorCode.CONNECTION_FAILED;
+        stream.cancel("outage");
+        var ack = message.ack();
+        advance(LEASE);
+
+        assertThat(failureOf(ack).errorCode()).isEqualTo(ErrorCode.REQUEST_TIMED_OUT);
+        assertThat(queue.receiveAsync(1)).isNotDone();
+        connectError = null;
+        advance(SECOND);
+        assertThat(stream.credits).isEqualTo(2);
+    }
+
+    @Test
+    void renewRestartsTheProcessingTimeout() {
+        QueueMessage message = receiveOne(open(QueueSettings.DEFAULT));
+        advance(Duration.ofMinutes(4));
+        var renewed = message.renew();
+        advance(Duration.ofMinutes(4));
+        assertThat(renewed).isCompleted();
+        assertThat(sent).extracting(Settlement::getAction).containsOnly(Action.RENEW);
+
+        advance(Duration.ofMinutes(1));
+        assertThat(failureOf(message.ack())).hasMessageContaining("processingTimeout");
+    }
+
+    @Test
+    void hungHandlerIsInterruptedAndItsResultIgnored() throws Exception {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withProcessingTimeout(Duration.ofSeconds(25)));
+        AtomicBoolean interrupted = new AtomicBoolean();
+        var done = startHandler(queue, message -> {
+            try {
+                new CountDownLatch(1).await();
+            } catch (InterruptedException e) {
+                interrupted.set(true);
+            }
+        });
+        advance(LEASE);
+        runUntil(() -> stream.credits == 1);
+        runUntil(queue.closeAsync()::isDone);
+
+        assertThat(interrupted).isTrue();
+        assertThat(sent).extracting(Settlement::getAction).containsExactly(Action.RENEW, Action.RENEW, Action.RELEASE);
+        assertThat(sent.get(2).getReason()).contains("processingTimeout");
+        assertThat(done).isCompleted();
+    }
+
+    @Test
+    void closeWaitsForTheHandlerAndItsConfirmation() throws Exception {
+        QueueConsumer queue = open(QueueSettings.DEFAULT);
+        CountDownLatch finish = new CountDownLatch(1);
+        var done = startHandler(queue, message -> finish.await());
+        confirming = false;
+        var closed = queue.closeAsync();
+        advance(SECOND);
+        finish.countDown();
+        runUntil(() -> !sent.isEmpty());
+        assertThat(stream.ended).isNotDone();
+
+        stream.respond(SettlementResult.newBuilder());
+        runUntil(closed::isDone);
+        assertThat(sent).extracting(Settlement::getAction).containsExactly(Action.ACKNOWLEDGE);
+        assertThat(done).isCompleted();
+    }
+
+    @Test
+    void closeGivesUpOnAHandlerThatIgnoresInterrupts() throws Exception {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withShutdownTimeout(SECOND));
+        CompletableFuture<Void> finish = new CompletableFuture<>();
+        var done = startHandler(queue, message -> finish.join());
+        assertThat(queue.closeAsync()).isNotDone();
+        advance(SECOND);
+
+        assertThat(done).isCompleted();
+        assertThat(sent).isEmpty();
+        finish.complete(null);
+    }
+
+    @Test
+    void errorInAHandlerReleasesTheMessageAndEndsProcessing() throws Exception {
+        var done = startHandler(open(QueueSettings.DEFAULT), message -> {
+            throw new AssertionError("broken");
+        });
+        runUntil(done::isDone);
+
+        assertThat(failureOf(done)).hasMessageContaining("broken");
+        assertThat(sent).extracting(Settlement::getAction).containsExactly(Action.RELEASE);
+    }
+
+    @Test
+    void permanentErrorFailsWaitingAndLaterCalls() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT);
+        var ack = receiveOne(queue).ack();
+        var waiting = queue.receiveAsync(1);
+        stream.ended.completeExceptionally(error(ErrorCode.NOT_AUTHORIZED));
+        runTasks();
+
+        assertThat(List.of(failureOf(ack), failureOf(waiting), failureOf(queue.receiveAsync(1))))
+                .extracting(MillraceException::errorCode)
+                .containsOnly(ErrorCode.NOT_AUTHORIZED);
+        assertThat(queue.closeAsync()).isCompleted();
+    }
+
+    private QueueConsumer open(QueueSettings settings) {
+        QueueConnection.Connector connector = (memberId, onResponse) -> {
+            if (connectError != null) {
+                return CompletableFuture.failedFuture(error(connectError));
+            }
+            joinedAs.add(memberId);
+            stream = new FakeStream(onResponse);
+            return CompletableFuture.completedFuture(stream);
+        };
+        QueueConsumer queue = new DefaultQueueConsumer(settings, CLIENT, connector, tasks::add, timers, new Random(1));
+        runTasks();
+        return queue;
+    }
+
+    private QueueMessage receiveOne(QueueConsumer queue) {
+        var received = queue.receiveAsync(1);
+        runTasks();
+        stream.deliver(0);
+        return received.join().get(0);
+    }
+
+    /** Returns once the handler is running with a message. */
+    private CompletableFuture<Void> startHandler(QueueConsumer queue, MessageHandler handler) throws Exception {
+        CountDownLatch started = new CountDownLatch(1);
+        var done = queue.processAsync(message -> {
+            started.countDown();
+            handler.handle(message);
+        });
+        runUntil(() -> stream.credits == 1);
+        stream.deliver(0);
+        started.await();
+        return done;
+    }
+
+    private void runTasks() {
+        while (!tasks.isEmpty()) {
+            tasks.remove().run();
+        }
+    }
+
+    private void runUntil(BooleanSupplier condition) throws InterruptedException {
+        while (!condition.getAsBoolean()) {
+            tasks.take().run();
+        }
+    }
+
+    private void advance(Duration time) {
+        runTasks();
+        for (int step = 0; step < time.toMillis() / 100; step++) {
+            long now = timers.now.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
+            timers.scheduled.removeIf(timer -> timer.getKey() <= now && tasks.add(timer.getValue()));
+            runTasks();
+        }
+    }
+
+    private static MillraceException error(ErrorCode code) {
+        return new MillraceException(code, "injected by the test", Map.of());
+    }
+
+    private static final class ManualTimers implements Timers {
+        final AtomicLong now = new AtomicLong();
+        final Queue<Map.Entry<Long, Runnable>> scheduled = new ConcurrentLinkedQueue<>();
+
+        @Override
+        public long nanoTime() {
+            return now.get();
+        }
+
+        @Override
+        public long currentTimeMillis() {
+            return TimeUnit.NANOSECONDS.toMillis(now.get());
+        }
+
+        @Override
+        public void schedule(Duration delay, Runnable task) {
+            scheduled.add(Map.entry(now.get() + delay.toNanos(), task));
+        }
+    }
+
+    private final class FakeStream implements SessionStream<ReceiveRequest, ReceiveResponse> {
+        final CompletableFuture<Void> ended = new CompletableFuture<>();
+        final Consumer<ReceiveResponse> responses;
+        int credits;
+
+        FakeStream(Consumer<ReceiveResponse> responses) {
+            this.responses = responses;
+        }
+
+        void deliver(long... offsets) {
+            credits -= offsets.length;
+            assertThat(credits).isNotNegative();
+            var messages = LeasedMessages.newBuilder().setTopic("jobs").setLeaseMillis((int) LEASE.toMillis());
+            for (long offset : offsets) {
+                messages.addDeliveryCounts(1).addRecordsBuilder().setOffset(offset);
+            }
+            responses.accept(ReceiveResponse.newBuilder().addMessages(messages).build());
+            runTasks();
+        }
+
+        void refuse(ErrorReason reason) {
+            var result = SettlementResult.newBuilder();
+            result.addFailuresBuilder().setTopic("jobs").addOffsets(0).getErrorBuilder().setReason(reason);
+            respond(result);
+        }
+
+        void respond(SettlementResult.Builder result) {
+            responses.accept(ReceiveResponse.newBuilder().addResults(result).build());
+            runTasks();
+        }
+
+        @Override
+        public ReceiveResponse firstResponse() {
+            return ReceiveResponse.newBuilder()
+                    .setSubscribed(QueueSubscribed.newBuilder().setMemberId("member"))
+                    .build();
+        }
+
+        @Override
+        public void send(ReceiveRequest request) {
+            credits += request.getCredits();
+            sent.addAll(request.getSettlementsList());
+            if (confirming && request.getSettlementsCount() > 0) {
+                tasks.add(() -> respond(SettlementResult.newBuilder()));
+            }
+        }
+
+        @Override
+        public void halfClose() {
+            ended.complete(null);
+        }
+
+        @Override
+        public void cancel(String reason) {
+            ended.completeExceptionally(error(ErrorCode.CONNECTION_LOST));
+        }
+
+        @Override
+        public CompletableFuture<Void> ended() {
+            return ended;
+        }
+    }
+}
