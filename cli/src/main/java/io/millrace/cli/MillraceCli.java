@@ -5,12 +5,14 @@ import io.millrace.cli.admin.ClusterCommand;
 import io.millrace.cli.admin.ContextCommands;
 import io.millrace.cli.admin.GroupCommands;
 import io.millrace.cli.admin.LauncherCommands;
+import io.millrace.cli.admin.QueueCommands;
 import io.millrace.cli.admin.TopicCommands;
 import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.WaitLeadersCommand;
 import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
+import io.millrace.cli.records.DeadLetterCommands;
 import io.millrace.cli.records.ProduceCommand;
 import io.millrace.cli.security.AclCommands;
 import io.millrace.cli.security.QuotaCommands;
@@ -99,6 +101,8 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(new LauncherCommands.Simulate())
                 .addSubcommand(TopicCommands.commandLine(console))
                 .addSubcommand(GroupCommands.commandLine(console))
+                .addSubcommand(QueueCommands.commandLine(console))
+                .addSubcommand(DeadLetterCommands.commandLine(console))
                 .addSubcommand(TransactionCommands.commandLine(console))
                 .addSubcommand(new ProduceCommand(console))
                 .addSubcommand(new ConsumeCommand(console))

@@ -2,10 +2,13 @@ package io.millrace.cli.records;
 
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Json;
+import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -21,6 +24,25 @@ import org.jspecify.annotations.Nullable;
 interface RecordFormat {
     /** Writes the record, including its terminator. */
     void write(OutputStream out, String topic, int partition, StoredRecord record) throws IOException;
+
+    /**
+     * Writes the records to standard output, and flushes it.
+     *
+     * @throws CliException if the write fails
+     */
+    default void print(Console console, List<ConsumerRecord> records) {
+        try {
+            OutputStream out = new BufferedOutputStream(console.out());
+            for (ConsumerRecord record : records) {
+                StoredRecord stored = new StoredRecord(
+                        record.offset(), record.timestampMillis(), record.key(), record.value(), record.headers());
+                write(out, record.topic(), record.partition(), stored);
+            }
+            out.flush();
+        } catch (IOException e) {
+            throw CliException.forWriteFailure(e);
+        }
+    }
 
     /**
      * Parses a format name, or a template with kcat's directives.
@@ -152,7 +174,7 @@ interface RecordFormat {
      * Writes valid UTF-8 as text. Other bytes are written in Base64 under a different field name, so that the two
      * cannot be confused.
      */
-    private static void writeJson(JsonGenerator json, String name, @Nullable Bytes bytes) throws IOException {
+    static void writeJson(JsonGenerator json, String name, @Nullable Bytes bytes) throws IOException {
         if (bytes == null) {
             json.writeNullField(name);
             return;

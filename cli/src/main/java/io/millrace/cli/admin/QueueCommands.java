@@ -1,0 +1,215 @@
+package io.millrace.cli.admin;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.records.QueueConsumeCommand;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.queue.ShareGroupDescription;
+import io.millrace.client.queue.ShareGroupListing;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code millrace queue} commands. */
+@Command(
+        name = "queue",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "Consume work queues and manage their share groups.")
+public final class QueueCommands extends CommandGroup {
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new QueueCommands())
+                .addSubcommand(new QueueConsumeCommand(console))
+                .addSubcommand(new ListAll(console))
+                .addSubcommand(new Describe(console))
+                .addSubcommand(new Configure(console))
+                .addSubcommand(new Delete(console));
+    }
+
+    @Command(name = "list", mixinStandardHelpOptions = true, description = "List the share groups.")
+    static final class ListAll extends ClientCommand {
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        ListAll(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            List<ShareGroupListing> groups = client.queueAdmin().listGroups();
+            Table table = new Table("GROUP", "MEMBERS", "PAUSED");
+            groups.forEach(group -> table.row(Text.printable(group.name()), group.members(), group.paused()));
+            console.print(json ? Json.line(out -> write(out, groups)) : table.toString());
+        }
+
+        private static void write(JsonGenerator out, List<ShareGroupListing> groups) throws IOException {
+            out.writeStartObject();
+            out.writeArrayFieldStart("groups");
+            for (ShareGroupListing group : groups) {
+                out.writeStartObject();
+                out.writeStringField("group", group.name());
+                out.writeNumberField("members", group.members());
+                out.writeBooleanField("paused", group.paused());
+                out.writeEndObject();
+            }
+            out.writeEndArray();
+            out.writeEndObject();
+        }
+    }
+
+    @Command(
+            name = "describe",
+            mixinStandardHelpOptions = true,
+            description = "Show the progress, members and settings of a share group.")
+    static final class Describe extends ClientCommand {
+        @Parameters(paramLabel = "GROUP", description = "Share group.")
+        private String name = "";
+
+        @Option(names = "--json", description = "Print JSON instead of tables.")
+        private boolean json;
+
+        Describe(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            ShareGroupDescription group = client.queueAdmin().describeGroup(name);
+            console.print(json ? Json.line(out -> write(out, group)) : text(group));
+        }
+
+        private static String text(ShareGroupDescription group) {
+            Table partitions = new Table("PARTITION", "START", "BACKLOG", "LEASED", "DELAYED", "DEAD-LETTERED", "LOST");
+            for (ShareGroupDescription.Progress progress : group.partitions()) {
+                partitions.row(
+                        progress.partition(),
+                        progress.startOffset(),
+                        progress.backlog(),
+                        progress.leased(),
+                        progress.delayed(),
+                        progress.deadLettered(),
+                        progress.lost());
+            }
+            Table members = new Table("MEMBER", "LEASED", "TOPICS", "CLIENT");
+            for (ShareGroupDescription.Member member : group.members()) {
+                members.row(
+                        Text.printable(member.memberId()),
+                        member.leased(),
+                        String.join(",", member.topics()),
+                        Text.printable(member.clientId()));
+            }
+            return Text.printable(group.name()) + ": " + Text.count(group.members().size(), "member", "members")
+                    + ", coordinator " + group.coordinator()
+                    + (group.paused() ? ", paused by its circuit breaker" : "") + "\n\n"
+                    + (group.partitions().isEmpty() ? "" : partitions + "\n")
+                    + (group.members().isEmpty() ? "" : members + "\n")
+                    + settingsTable(group.settings());
+        }
+
+        private static void write(JsonGenerator out, ShareGroupDescription group) throws IOException {
+            out.writeStartObject();
+            out.writeStringField("group", group.name());
+            out.writeBooleanField("paused", group.paused());
+            out.writeNumberField("coordinator", group.coordinator());
+            out.writeObjectFieldStart("settings");
+            for (Map.Entry<String, String> setting : group.settings().entrySet()) {
+                out.writeStringField(setting.getKey(), setting.getValue());
+            }
+            out.writeEndObject();
+            out.writeArrayFieldStart("members");
+            for (ShareGroupDescription.Member member : group.members()) {
+                out.writeStartObject();
+                out.writeStringField("memberId", member.memberId());
+                out.writeStringField("clientId", member.clientId());
+                out.writeFieldName("topics");
+                out.writeArray(member.topics().toArray(String[]::new), 0, member.topics().size());
+                out.writeNumberField("leased", member.leased());
+                out.writeEndObject();
+            }
+            out.writeEndArray();
+            out.writeArrayFieldStart("partitions");
+            for (ShareGroupDescription.Progress progress : group.partitions()) {
+                out.writeStartObject();
+                out.writeStringField("topic", progress.partition().topic());
+                out.writeNumberField("partition", progress.partition().partition());
+                out.writeNumberField("startOffset", progress.startOffset());
+                out.writeNumberField("backlog", progress.backlog());
+                out.writeNumberField("leased", progress.leased());
+                out.writeNumberField("delayed", progress.delayed());
+                out.writeNumberField("deadLettered", progress.deadLettered());
+                out.writeNumberField("lost", progress.lost());
+                out.writeEndObject();
+            }
+            out.writeEndArray();
+            out.writeEndObject();
+        }
+    }
+
+    @Command(
+            name = "configure",
+            mixinStandardHelpOptions = true,
+            description = "Create a share group or change its settings, and print all settings.")
+    static final class Configure extends ClientCommand {
+        @Parameters(paramLabel = "GROUP", description = "Share group.")
+        private String name = "";
+
+        @Option(
+                names = {"-s", "--config"},
+                paramLabel = "NAME=VALUE",
+                description = "Change a setting, such as ordering=key. Repeatable.")
+        private Map<String, String> changes = new LinkedHashMap<>();
+
+        @Option(names = "--reset", paramLabel = "NAME", description = "Reset a setting to its default. Repeatable.")
+        private List<String> reset = new ArrayList<>();
+
+        Configure(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            console.print(settingsTable(client.queueAdmin().alterGroup(name, changes, reset)));
+        }
+    }
+
+    @Command(
+            name = "delete",
+            mixinStandardHelpOptions = true,
+            description = "Delete share groups that have no members, with their settings and progress.")
+    static final class Delete extends ClientCommand {
+        @Parameters(paramLabel = "GROUP", arity = "1..*", description = "Share groups.")
+        private List<String> names = new ArrayList<>();
+
+        @Option(names = "--if-exists", description = "Do not fail if a group does not exist.")
+        private boolean ifExists;
+
+        Delete(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            ErrorCode ignored = ifExists ? ErrorCode.UNKNOWN_GROUP : null;
+            Deletion.deleteAll(console, "share group", names, client.queueAdmin()::deleteGroup, ignored);
+        }
+    }
+
+    private static String settingsTable(Map<String, String> settings) {
+        Table table = new Table("SETTING", "VALUE");
+        settings.forEach((name, value) -> table.row(name, Text.printable(value)));
+        return table.toString();
+    }
+}

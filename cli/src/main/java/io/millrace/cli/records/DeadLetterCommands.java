@@ -1,0 +1,192 @@
+package io.millrace.cli.records;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.queue.DeadLetter;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.util.List;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code millrace dlq} commands. */
+@Command(
+        name = "dlq",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "List, show, redrive and purge the dead letters of share groups.")
+public final class DeadLetterCommands extends CommandGroup {
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new DeadLetterCommands())
+                .addSubcommand(new ListAll(console))
+                .addSubcommand(new Show(console))
+                .addSubcommand(new Redrive(console))
+                .addSubcommand(new Purge(console));
+    }
+
+    /** A command on the dead letters of one group and topic. */
+    abstract static class GroupScoped extends ClientCommand {
+        @Parameters(paramLabel = "TOPIC", description = "Original topic, without .dlq.")
+        String topic = "";
+
+        @Option(
+                names = {"-g", "--group"},
+                required = true,
+                paramLabel = "GROUP",
+                description = "Share group that failed to process the messages.")
+        String group = "";
+
+        GroupScoped(Console console) {
+            super(console);
+        }
+    }
+
+    @Command(
+            name = "list",
+            mixinStandardHelpOptions = true,
+            description = "List the dead letters of a group that were neither redriven nor purged.")
+    static final class ListAll extends GroupScoped {
+        private static final int LIMIT_MAX = 10_000;
+
+        @Option(names = "--limit", paramLabel = "N", description = "List at most N dead letters. Default: 100.")
+        private int limit = 100;
+
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        ListAll(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void validate() {
+            if (limit < 1 || limit > LIMIT_MAX) {
+                throw usageError("--limit is " + limit + ", but must be between 1 and " + LIMIT_MAX);
+            }
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            List<DeadLetter> found = client.queueAdmin().listDeadLetters(group, topic, limit + 1);
+            List<DeadLetter> shown = found.subList(0, Math.min(limit, found.size()));
+            console.print(json ? Json.line(out -> write(out, shown)) : table(shown));
+            if (found.size() > limit) {
+                console.warn(List.of("there are more dead letters than the --limit of " + limit));
+            }
+        }
+
+        private static String table(List<DeadLetter> letters) {
+            Table table = new Table("ID", "ORIGINAL", "KEY", "RETRIES", "REASON");
+            for (DeadLetter letter : letters) {
+                Bytes key = letter.record().key();
+                table.row(
+                        letter.record().partition() + ":" + letter.record().offset(),
+                        letter.originalPartition() + ":" + letter.originalOffset(),
+                        key == null ? "-" : Text.printable(key.toUtf8()),
+                        letter.retries(),
+                        Text.printable(letter.reason()));
+            }
+            return table.toString();
+        }
+
+        private static void write(JsonGenerator out, List<DeadLetter> letters) throws IOException {
+            out.writeStartObject();
+            out.writeArrayFieldStart("deadLetters");
+            for (DeadLetter letter : letters) {
+                out.writeStartObject();
+                out.writeNumberField("partition", letter.record().partition());
+                out.writeNumberField("offset", letter.record().offset());
+                RecordFormat.writeJson(out, "key", letter.record().key());
+                out.writeNumberField("originalPartition", letter.originalPartition());
+                out.writeNumberField("originalOffset", letter.originalOffset());
+                out.writeNumberField("retryCount", letter.retries());
+                out.writeStringField("failureReason", letter.reason());
+                out.writeEndObject();
+            }
+            out.writeEndArray();
+            out.writeEndObject();
+        }
+    }
+
+    @Command(
+            name = "show",
+            mixinStandardHelpOptions = true,
+            description = "Print one dead letter with its value and headers.")
+    static final class Show extends ClientCommand {
+        @Parameters(index = "0", paramLabel = "TOPIC", description = "Original topic, without .dlq.")
+        private String topic = "";
+
+        @Parameters(index = "1", paramLabel = "ID", description = "PARTITION:OFFSET, as printed by 'dlq list'.")
+        private String id = "";
+
+        @Option(
+                names = "--format",
+                paramLabel = "FORMAT",
+                description = "Output format, as for 'millrace consume'. Default: json.")
+        private String format = "json";
+
+        Show(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void validate() {
+            if (!id.matches("[0-9]{1,9}:[0-9]{1,18}")) {
+                throw usageError("invalid id '" + id + "': expected PARTITION:OFFSET, for example 0:17");
+            }
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            RecordFormat output = RecordFormat.parse(format);
+            String[] position = id.split(":", 2);
+            DeadLetter letter =
+                    client.queueAdmin().deadLetter(topic, Integer.parseInt(position[0]), Long.parseLong(position[1]));
+            output.print(console, List.of(letter.record()));
+        }
+    }
+
+    @Command(
+            name = "redrive",
+            mixinStandardHelpOptions = true,
+            description = "Deliver the dead letters of a group again, to that group only.")
+    static final class Redrive extends GroupScoped {
+        Redrive(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            client.queueAdmin().redriveDeadLetters(group, topic);
+            console.print("redriving the dead letters of " + topic + " to " + Text.printable(group) + "\n");
+        }
+    }
+
+    @Command(
+            name = "purge",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Discard the dead letters of a group.",
+                "",
+                "They can no longer be listed or redriven. The records stay in TOPIC.dlq until retention removes them."
+            })
+    static final class Purge extends GroupScoped {
+        Purge(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            client.queueAdmin().purgeDeadLetters(group, topic);
+            console.print("purged the dead letters of " + topic + " for " + Text.printable(group) + "\n");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+package io.millrace.cli.records;
+
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ShutdownHooks;
+import io.millrace.cli.support.TopicArgument;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The {@code millrace queue consume} command. It settles a message only after it has printed it. */
+@Command(
+        name = "consume",
+        mixinStandardHelpOptions = true,
+        description = "Print messages as a member of a share group, and acknowledge them.")
+public final class QueueConsumeCommand extends ClientCommand {
+    private static final int BATCH_MESSAGES_MAX = 100;
+
+    @Mixin
+    private final TopicArgument topic = new TopicArgument();
+
+    @Option(
+            names = {"-g", "--group"},
+            required = true,
+            paramLabel = "GROUP",
+            description = "Share group. It is created if it does not exist.")
+    private String group = "";
+
+    @Option(
+            names = {"-n", "--max-messages"},
+            paramLabel = "N",
+            description = "Exit after N messages.")
+    private long remaining = Long.MAX_VALUE;
+
+    @Option(
+            names = "--format",
+            paramLabel = "FORMAT",
+            description = "Output format, as for 'millrace consume'. Default: value.")
+    private String format = "value";
+
+    @Option(names = "--reject", paramLabel = "REASON", description = "Make the messages dead letters instead.")
+    private @Nullable String rejectReason;
+
+    public QueueConsumeCommand(Console console) {
+        super(console);
+    }
+
+    @Override
+    protected void validate() {
+        if (remaining < 1) {
+            throw usageError("--max-messages is " + remaining + ", but must be at least 1");
+        } else if (group.isEmpty()) {
+            throw usageError("--group must not be empty");
+        }
+    }
+
+    @Override
+    protected void run(MillraceClient client) {
+        RecordFormat output = RecordFormat.parse(format);
+        try (QueueConsumer queue = client.queue(group, topic.name())) {
+            ShutdownHooks.run(queue::close, () -> consume(queue, output));
+        }
+    }
+
+    private void consume(QueueConsumer queue, RecordFormat output) {
+        while (remaining > 0) {
+            List<QueueMessage> messages =
+                    ConsumeCommand.await(queue.receiveAsync((int) Math.min(remaining, BATCH_MESSAGES_MAX)));
+            output.print(console, messages.stream().map(QueueMessage::record).toList());
+            ConsumeCommand.await(CompletableFuture.allOf(messages.stream()
+                    .map(message -> rejectReason == null ? message.ack() : message.reject(rejectReason))
+                    .toArray(CompletableFuture<?>[]::new)));
+            remaining -= messages.size();
+        }
+    }
+}
