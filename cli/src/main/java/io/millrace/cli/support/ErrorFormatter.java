@@ -46,12 +46,12 @@ public final class ErrorFormatter {
             }
             case TOPIC_ALREADY_EXISTS -> "use --if-not-exists to ignore this error";
             case INVALID_REPLICATION_FACTOR -> "check the number of brokers with 'millrace cluster'";
-            case UNKNOWN_GROUP -> "list the groups with 'millrace group list'";
+            case UNKNOWN_GROUP -> "list the groups with 'millrace group list' or 'millrace queue list'";
             case UNKNOWN_TRANSACTIONAL_ID -> "list the transactional ids with 'millrace transaction list'";
             case UNSTABLE_OFFSETS -> "find the transaction with 'millrace transaction list --open'";
             case GROUP_NOT_EMPTY ->
                 "stop the group's consumers and wait for the sessions of static members to expire;"
-                        + " see 'millrace group describe --members'";
+                        + " see 'millrace group describe --members' or 'millrace queue describe'";
             case NO_LEADER, CONTROLLER_UNAVAILABLE, COORDINATOR_UNAVAILABLE ->
                 "a majority of the replicas must be up; check the brokers with 'millrace cluster'";
             case CONNECTION_LOST, NO_RESPONSE, OUTCOME_UNKNOWN, BROKER_NOT_READY ->

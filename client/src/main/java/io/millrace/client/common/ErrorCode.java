@@ -169,6 +169,8 @@ public enum ErrorCode {
     GROUP_FULL(Effect.REFUSED),
     /** The coordinator has reached its group limit. Delete unused groups. Metadata: {@code group}, {@code limit}. */
     TOO_MANY_GROUPS(Effect.REFUSED),
+    /** The consumer no longer holds the lease of a queue message. The message may be delivered again. */
+    LEASE_EXPIRED(Effect.REFUSED),
     /** The user does not exist. Metadata: {@code user}. */
     UNKNOWN_USER(Effect.REFUSED),
     /** A user with this name already exists. Metadata: {@code user}. */

@@ -131,9 +131,9 @@ class DefaultQueueConsumerTest {
         assertThat(sent).hasSize(1);
         advance(SECOND);
         assertThat(sent).hasSize(2);
-        stream.refuse(ErrorReason.LEASE_EXPIRED);
+        stream.refuse(ErrorReason.UNKNOWN_TOPIC);
 
-        assertThat(failureOf(ack).errorCode()).isEqualTo(ErrorCode.LEASE_EXPIRED);
+        assertThat(failureOf(ack).errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC);
         assertThat(failureOf(ack).isOutcomeUnknown()).isTrue();
     }
 
