@@ -21,6 +21,9 @@ public final class TopicName {
     /** The internal topic that stores consumer group state. */
     public static final String GROUPS = "__groups";
 
+    /** The internal topic that stores the state of share groups. */
+    public static final String SHARES = "__shares";
+
     /** The internal topic that stores the state of transactional ids. */
     public static final String TRANSACTIONS = "__transactions";
 

@@ -1,0 +1,152 @@
+package io.millrace.broker.coordinator.share;
+
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.coordinator.runtime.CoordinatorClient;
+import io.millrace.broker.coordinator.runtime.CoordinatorJson;
+import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.share.state.ShareReply;
+import io.millrace.broker.coordinator.share.state.ShareSettings;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.filter.RecordFilter;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.TopicName;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
+import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
+
+/**
+ * The client of the share coordinators. {@link ShareCommand} describes the operations. They fail with an
+ * {@code ApiException}. Deadlines are times on the gateway's clock. Thread-safe.
+ */
+public final class ShareCoordinatorClient {
+    static final CoordinatorJson<ShareCommand, ShareReply> MESSAGES =
+            new CoordinatorJson<>(ShareCommand.class, ShareReply.class);
+    /** Keeps a command and its records within one message between brokers. */
+    private static final int ACTIONS_PER_COMMAND = 500;
+
+    private final CoordinatorClient<ShareCommand, ShareReply> coordinators;
+    private final PartitionGateway gateway;
+
+    public ShareCoordinatorClient(
+            Supplier<ClusterMetadata> metadata, PartitionGateway gateway, ControllerClient controller) {
+        this.coordinators = new CoordinatorClient<>(TopicName.SHARES, MESSAGES, metadata, gateway, controller);
+        this.gateway = gateway;
+    }
+
+    /** Joins or stays for 45 s. Waits briefly for the start offsets of new topics. */
+    public CompletionStage<ShareReply.Joined> heartbeat(
+            String group, String memberId, String clientId, List<TopicMetadata> topics, long deadlineMillis) {
+        var subscribed = topics.stream()
+                .map(topic -> new ShareCommand.SubscribedTopic(topic.name(), topic.id(), topic.partitionCount()))
+                .toList();
+        return create(new ShareCommand.Heartbeat(group, memberId, clientId, subscribed, nonce()), deadlineMillis)
+                .thenApply(ShareReply.Joined.class::cast);
+    }
+
+    public CompletionStage<?> leave(String group, String memberId, long deadlineMillis) {
+        return send(new ShareCommand.Leave(group, memberId), CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
+    }
+
+    /** Leases at most 2,000 messages. After an empty reply, call it again. Waits for at most 2 s. */
+    public CompletionStage<ShareReply.Acquired> acquire(
+            ShareCommand.Acquire command, long waitMillis, long deadlineMillis) {
+        return send(command, CommandKind.IDEMPOTENT_WRITE, waitMillis, deadlineMillis)
+                .thenApply(ShareReply.Acquired.class::cast);
+    }
+
+    /** Returns, for each action, the offsets that the member does not hold. After a failure, some may be applied. */
+    public CompletionStage<List<List<Long>>> settle(
+            String group, String memberId, List<LeaseAction> actions, long deadlineMillis) {
+        CompletionStage<List<List<Long>>> result = CompletableFuture.completedFuture(new ArrayList<>());
+        for (int i = 0; i < actions.size(); i += ACTIONS_PER_COMMAND) {
+            var command = new ShareCommand.Settle(
+                    group, memberId, actions.subList(i, Math.min(actions.size(), i + ACTIONS_PER_COMMAND)));
+            result = result.thenCompose(
+                    notLeased -> send(command, CommandKind.WRITE, 0, deadlineMillis).thenApply(reply -> {
+                        notLeased.addAll(((ShareReply.Settled) reply).notLeased());
+                        return notLeased;
+                    }));
+        }
+        return result;
+    }
+
+    /** Validates and changes settings. It compiles the filter, so do not call it on an actor or I/O thread. */
+    public CompletionStage<ShareReply.Described> alter(
+            String group, Map<String, String> changes, List<String> reset, long deadlineMillis) {
+        ShareSettings.validate(changes, reset).ifPresent(error -> {
+            throw error.asException();
+        });
+        RecordFilter.compile(changes.getOrDefault(ShareSettings.FILTER, ""));
+        return create(new ShareCommand.Alter(group, changes, reset.stream().distinct().toList(), nonce()), deadlineMillis)
+                .thenApply(ShareReply.Described.class::cast);
+    }
+
+    public CompletionStage<ShareReply.Described> describe(String group, long deadlineMillis) {
+        return send(new ShareCommand.Describe(group), CommandKind.READ, 0, deadlineMillis)
+                .thenApply(ShareReply.Described.class::cast);
+    }
+
+    public CompletionStage<?> delete(String group, long deadlineMillis) {
+        return send(new ShareCommand.Delete(group), CommandKind.WRITE, 0, deadlineMillis);
+    }
+
+    public CompletionStage<?> resolveDeadLetters(ShareCommand.ResolveDeadLetters command, long deadlineMillis) {
+        return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
+    }
+
+    /** Returns the groups of all coordinators, ordered by name. */
+    public CompletionStage<List<ShareReply.GroupSummary>> list(long deadlineMillis) {
+        CompletionStage<Stream<ShareReply.GroupSummary>> all = CompletableFuture.completedFuture(Stream.empty());
+        TopicMetadata topic = coordinators.topic().orElse(null);
+        for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
+            all = all.thenCombine(
+                    coordinators.send(topic, i, new ShareCommand.ListGroups(""), CommandKind.READ, 0, deadlineMillis),
+                    (groups, reply) -> Stream.concat(groups, ((ShareReply.Listed) accepted(reply)).groups().stream()));
+        }
+        return all.thenApply(groups ->
+                groups.sorted(Comparator.comparing(ShareReply.GroupSummary::group)).toList());
+    }
+
+    private CompletionStage<ShareReply> create(ShareCommand command, long deadlineMillis) {
+        return coordinators
+                .ensureTopic(Math.max(1, deadlineMillis - gateway.nowMillis()))
+                .thenCompose(topic -> send(topic, command, CommandKind.IDEMPOTENT_WRITE, Long.MAX_VALUE, deadlineMillis));
+    }
+
+    private CompletionStage<ShareReply> send(ShareCommand command, CommandKind kind, long waitMillis, long deadlineMillis) {
+        return coordinators
+                .topic()
+                .map(topic -> send(topic, command, kind, waitMillis, deadlineMillis))
+                .orElseGet(() -> CompletableFuture.failedFuture(new ApiError.UnknownGroup(command.group()).asException()));
+    }
+
+    private CompletionStage<ShareReply> send(
+            TopicMetadata topic, ShareCommand command, CommandKind kind, long waitMillis, long deadlineMillis) {
+        int partition = CoordinatorClient.partitionOf(command.group(), topic);
+        return coordinators
+                .send(topic, partition, command, kind, waitMillis, deadlineMillis)
+                .thenApply(ShareCoordinatorClient::accepted);
+    }
+
+    private static ShareReply accepted(ShareReply reply) {
+        if (reply instanceof ShareReply.Rejected rejected) {
+            throw rejected.error().asException();
+        }
+        return reply;
+    }
+
+    private static String nonce() {
+        return UUID.randomUUID().toString();
+    }
+}

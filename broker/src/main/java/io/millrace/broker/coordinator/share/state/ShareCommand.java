@@ -1,0 +1,119 @@
+package io.millrace.broker.coordinator.share.state;
+
+import io.millrace.broker.routing.PartitionKey;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** A request to a share coordinator, or the result of one of its effects. */
+public sealed interface ShareCommand {
+    /** Returns the name of the group. */
+    String group();
+
+    /** A topic as the sender's metadata has it. */
+    record SubscribedTopic(String name, long id, int partitions) {}
+
+    /**
+     * Joins a group or stays in it. Creates the group, and its positions in new topics and partitions.
+     *
+     * @param nonce a random string that distinguishes a new group from a deleted one with the same name
+     */
+    record Heartbeat(String group, String memberId, String clientId, List<SubscribedTopic> topics, String nonce)
+            implements ShareCommand {}
+
+    /** Leaves a group, and returns the member's leases as {@link Action#RETURN} does. */
+    record Leave(String group, String memberId) implements ShareCommand {}
+
+    /**
+     * Leases available messages. If there are none, the reply waits until there may be some, and is then empty. A
+     * consumer that has gone away during the wait therefore gets no leases.
+     *
+     * @param partitions the only partitions of the topics to use; empty selects all
+     * @param bytesMax the limit on the sum of the sizes; the first message may exceed it
+     */
+    record Acquire(
+            String group,
+            String memberId,
+            Set<Long> topicIds,
+            Set<PartitionKey> partitions,
+            int messagesMax,
+            int bytesMax)
+            implements ShareCommand {}
+
+    /** What a member does with leased messages. */
+    enum Action {
+        ACKNOWLEDGE,
+        RELEASE,
+        REJECT,
+        RENEW,
+        /** Ends the lease without counting the delivery, because the message was not processed. */
+        RETURN,
+        /** Finishes a message whose record no longer exists. Only brokers use it. */
+        LOST
+    }
+
+    /**
+     * One action on messages of one partition.
+     *
+     * @param deliveryCount the delivery that is meant, or 0 for the current one
+     * @param delayMillis the delay after a release, or -1 for the group's backoff
+     * @param reason the failure reason for a dead letter; it is truncated
+     */
+    record LeaseAction(
+            PartitionKey partition,
+            List<Long> offsets,
+            Action action,
+            int deliveryCount,
+            long delayMillis,
+            String reason) {
+        private static final int REASON_LENGTH_MAX = 256;
+
+        public LeaseAction {
+            reason = reason.substring(0, Math.min(reason.length(), REASON_LENGTH_MAX));
+        }
+
+        public LeaseAction(PartitionKey partition, List<Long> offsets, Action action) {
+            this(partition, offsets, action, 0, -1, "");
+        }
+    }
+
+    /** Applies actions in order. A recent action that ended a lease succeeds again if it is repeated. */
+    record Settle(String group, String memberId, List<LeaseAction> actions) implements ShareCommand {}
+
+    /**
+     * Changes settings, and creates the group if necessary.
+     *
+     * @param nonce as in {@link Heartbeat}
+     */
+    record Alter(String group, Map<String, String> changes, List<String> reset, String nonce) implements ShareCommand {}
+
+    record Describe(String group) implements ShareCommand {}
+
+    /** Deletes a group that has neither members nor leases. */
+    record Delete(String group) implements ShareCommand {}
+
+    /** Lists all groups of the coordinator. The group name is ignored. */
+    record ListGroups(String group) implements ShareCommand {}
+
+    /** Redrives or purges the group's dead letters of a topic, up to an offset in the dead-letter topic. */
+    record ResolveDeadLetters(String group, long topicId, long deadLetterTopicId, long endOffset, boolean redrive)
+            implements ShareCommand {}
+
+    /**
+     * A message that a scan has found.
+     *
+     * @param keyHash a hash of the topic and the key, or 0 if the key is null
+     */
+    record ScannedMessage(MessageLocation location, long keyHash, long timestampMillis, int sizeBytes) {}
+
+    /** The result of a scan. The offsets refer to the scanned partition. */
+    record Scanned(String group, long effectId, List<ScannedMessage> messages, long nextOffset, long logStartOffset)
+            implements ShareCommand {}
+
+    /**
+     * The result of writing dead letters.
+     *
+     * @param lost the messages whose records no longer exist
+     */
+    record DeadLettersWritten(String group, long effectId, Set<MessageLocation> lost) implements ShareCommand {}
+}

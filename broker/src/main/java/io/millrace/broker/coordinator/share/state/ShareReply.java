@@ -1,0 +1,60 @@
+package io.millrace.broker.coordinator.share.state;
+
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionKey;
+import java.util.List;
+import java.util.Map;
+
+/** A share coordinator's reply to a {@link ShareCommand}. */
+public sealed interface ShareReply {
+    record Done() implements ShareReply {}
+
+    record Rejected(ApiError error) implements ShareReply {}
+
+    /** @param ready whether the start offsets are fixed, so that the group receives all later records */
+    record Joined(boolean ready, int leaseMillis) implements ShareReply {}
+
+    /** @param deliveryCount the number of this delivery, starting at 1 */
+    record Lease(MessageLocation location, int deliveryCount) {}
+
+    record Acquired(List<Lease> leases, int leaseMillis) implements ShareReply {}
+
+    /** @param notLeased for each action, the offsets that the member does not hold */
+    record Settled(List<List<Long>> notLeased) implements ShareReply {}
+
+    record MemberSummary(String memberId, String clientId, List<Long> topicIds, int leased) {}
+
+    /**
+     * The progress in one partition. Its backlog is {@code tracked}, plus the log from {@code scannedOffset} on.
+     *
+     * @param startOffset the lowest unfinished offset; like {@code scannedOffset}, it is negative until the first scan
+     * @param tracked the number of unfinished messages that have been scanned
+     */
+    record PartitionProgress(
+            PartitionKey partition,
+            long startOffset,
+            long scannedOffset,
+            long tracked,
+            long leased,
+            long delayed,
+            long deadLettered,
+            long lost) {}
+
+    /**
+     * @param settings all settings, including defaults
+     * @param resolvedOffsets by the id of a dead-letter topic, the offset below which the group's dead letters were
+     *     redriven or purged
+     */
+    record Described(
+            Map<String, String> settings,
+            boolean paused,
+            List<MemberSummary> members,
+            List<PartitionProgress> partitions,
+            Map<Long, Long> resolvedOffsets,
+            int coordinator)
+            implements ShareReply {}
+
+    record GroupSummary(String group, int members, boolean paused) {}
+
+    record Listed(List<GroupSummary> groups) implements ShareReply {}
+}
