@@ -6,6 +6,7 @@ import io.millrace.cli.admin.ContextCommands;
 import io.millrace.cli.admin.GroupCommands;
 import io.millrace.cli.admin.LauncherCommands;
 import io.millrace.cli.admin.QueueCommands;
+import io.millrace.cli.admin.RouteCommands;
 import io.millrace.cli.admin.TopicCommands;
 import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.WaitLeadersCommand;
@@ -14,6 +15,7 @@ import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.DeadLetterCommands;
 import io.millrace.cli.records.ProduceCommand;
+import io.millrace.cli.records.ScheduledCommands;
 import io.millrace.cli.security.AclCommands;
 import io.millrace.cli.security.QuotaCommands;
 import io.millrace.cli.security.SecurityCommands;
@@ -106,6 +108,8 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(TransactionCommands.commandLine(console))
                 .addSubcommand(new ProduceCommand(console))
                 .addSubcommand(new ConsumeCommand(console))
+                .addSubcommand(ScheduledCommands.commandLine(console))
+                .addSubcommand(RouteCommands.commandLine(console))
                 .addSubcommand(ClusterCommand.commandLine(console))
                 .addSubcommand(new BenchCommand(console))
                 .addSubcommand(SecurityCommands.commandLine(console))

@@ -4,6 +4,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.RouteAdmin;
 import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.ErrorCode;
@@ -19,6 +20,7 @@ import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
+import io.millrace.client.internal.admin.DefaultRouteAdmin;
 import io.millrace.client.internal.admin.DefaultSecurityAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
@@ -33,6 +35,7 @@ import io.millrace.client.internal.producer.DefaultTransactionalProcessor;
 import io.millrace.client.internal.producer.DefaultTransactionalProducer;
 import io.millrace.client.internal.queue.DefaultQueueAdmin;
 import io.millrace.client.internal.queue.DefaultQueueConsumer;
+import io.millrace.client.internal.scheduler.DefaultScheduler;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.SystemTimers;
@@ -46,6 +49,7 @@ import io.millrace.client.producer.TypedProducer;
 import io.millrace.client.queue.QueueAdmin;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.scheduler.Scheduler;
 import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.Serializer;
 import io.millrace.protocol.TopicPartition;
@@ -363,6 +367,24 @@ public final class MillraceClient implements AutoCloseable {
      */
     public SecurityAdmin security() {
         return new DefaultSecurityAdmin(settings, caller);
+    }
+
+    /**
+     * Returns a client for delayed messages and half messages.
+     *
+     * @return a scheduler client, which need not be closed
+     */
+    public Scheduler scheduler() {
+        return new DefaultScheduler(settings, caller, timers);
+    }
+
+    /**
+     * Returns a client that manages routes between topics.
+     *
+     * @return a route admin client, which need not be closed
+     */
+    public RouteAdmin routes() {
+        return new DefaultRouteAdmin(settings, caller);
     }
 
     /**

@@ -5,6 +5,7 @@ import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Arrays;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +61,11 @@ final class LineReader {
             }
             scanned += start;
         }
+    }
+
+    /** Returns whether a complete line is buffered, so that {@link #next()} will not block. */
+    boolean hasBufferedLine() {
+        return IntStream.range(start, end).anyMatch(at -> buffer[at] == '\n');
     }
 
     private Bytes cut(int lineEnd) {

@@ -23,8 +23,10 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -55,6 +57,7 @@ import picocli.CommandLine.TypeConversionException;
             "Examples:",
             "  seq 1000 | millrace produce numbers",
             "  echo hello | millrace produce greetings --header source=shell",
+            "  echo o-17 | millrace produce reminders --delay 10m",
             "  millrace produce orders --file orders.tsv --key-separator '\\t'"
         })
 public final class ProduceCommand implements Callable<Integer> {
@@ -110,6 +113,21 @@ public final class ProduceCommand implements Callable<Integer> {
             description = "Add this header to every record. Can be repeated, also with the same key.")
     private List<Header> headers = List.of();
 
+    @Nullable @Option(
+            names = "--delay",
+            paramLabel = "DURATION",
+            converter = ConnectionOptions.DurationOrZeroConverter.class,
+            description = "Deliver the records after this time, such as 30s, 10m, 2h or 7d. Prints the id of each record"
+                    + " for 'millrace scheduled' instead of the progress and the summary. The records are sent with"
+                    + " gRPC and without compression.")
+    private Duration delay;
+
+    @Nullable @Option(
+            names = "--deliver-at",
+            paramLabel = "TIME",
+            description = "Like --delay, with a time in epoch milliseconds or in ISO 8601 with a zone.")
+    private String deliverAt;
+
     @Option(names = "--progress", description = "Show progress on stderr even if it is not a terminal.")
     private boolean progress;
 
@@ -153,6 +171,10 @@ public final class ProduceCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         checkArguments();
         byte @Nullable [] separator = separator();
+        if (delay != null || deliverAt != null) {
+            scheduleAll(separator);
+            return ExitStatus.OK;
+        }
         startedNanos = System.nanoTime();
         shownNanos = startedNanos;
         try (MillraceClient client = connection.client(console, transport.value());
@@ -178,6 +200,39 @@ public final class ProduceCommand implements Callable<Integer> {
         }
     }
 
+    private void scheduleAll(byte @Nullable [] separator) throws IOException {
+        Instant time = deliveryTime();
+        try (MillraceClient client = connection.client(console);
+                InputStream in = open()) {
+            var unused = client.partitions(topic.name());
+            ScheduledLines sender = new ScheduledLines(
+                    batch -> time != null
+                            ? client.scheduler().schedule(batch, time)
+                            : client.scheduler().schedule(batch, Objects.requireNonNull(delay)),
+                    console,
+                    json);
+            LineReader lines = new LineReader(in, LINE_BYTES_MAX);
+            try {
+                for (Bytes line = read(lines); line != null; line = read(lines)) {
+                    sender.add(record(line, separator, lines.lineNumber()));
+                    if (!lines.hasBufferedLine()) {
+                        sender.flush();
+                    }
+                }
+            } finally {
+                sender.flush(); // the lines before an invalid one
+            }
+        }
+    }
+
+    private @Nullable Instant deliveryTime() {
+        try {
+            return deliverAt == null ? null : Instant.ofEpochMilli(StartOffset.atTime(deliverAt).number());
+        } catch (IllegalArgumentException | ArithmeticException e) {
+            throw new ParameterException(spec.commandLine(), "--deliver-at: " + e.getMessage(), e);
+        }
+    }
+
     /** Handles SIGINT or SIGTERM. Stops reading, delivers the lines that were already read, and prints the summary. */
     private void onShutdown(Producer producer) {
         stopping = true;
@@ -195,6 +250,9 @@ public final class ProduceCommand implements Callable<Integer> {
     }
 
     private void checkArguments() {
+        if (delay != null && deliverAt != null) {
+            throw new ParameterException(spec.commandLine(), "--delay and --deliver-at cannot be used together");
+        }
         if (partition != null && partition < 0) {
             throw new ParameterException(
                     spec.commandLine(), "--partition is " + partition + ", but must not be negative");

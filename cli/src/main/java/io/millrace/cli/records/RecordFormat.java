@@ -155,11 +155,18 @@ interface RecordFormat {
         json.writeNumberField("partition", partition);
         json.writeNumberField("offset", record.offset());
         json.writeNumberField("timestampMillis", record.timestampMillis());
-        writeJson(json, "key", record.key());
-        writeJson(json, "value", record.value());
-        if (!record.headers().isEmpty()) {
+        writeContent(json, record.key(), record.value(), record.headers());
+        json.writeEndObject();
+    }
+
+    /** Writes the content of a record as fields of the current JSON object. */
+    static void writeContent(JsonGenerator json, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers)
+            throws IOException {
+        writeJson(json, "key", key);
+        writeJson(json, "value", value);
+        if (!headers.isEmpty()) {
             json.writeArrayFieldStart("headers");
-            for (Header header : record.headers()) {
+            for (Header header : headers) {
                 json.writeStartObject();
                 json.writeStringField("key", header.key());
                 writeJson(json, "value", header.value());
@@ -167,7 +174,6 @@ interface RecordFormat {
             }
             json.writeEndArray();
         }
-        json.writeEndObject();
     }
 
     /**

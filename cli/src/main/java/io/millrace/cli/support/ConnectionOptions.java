@@ -195,23 +195,26 @@ public final class ConnectionOptions {
     public static final class DurationOrZeroConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
-            return text.matches("0+(ms|s|m)?") ? Duration.ZERO : new DurationConverter().convert(text);
+            return text.matches("0+(ms|s|m|h|d)?") ? Duration.ZERO : new DurationConverter().convert(text);
         }
     }
 
-    /** A converter for durations such as {@code 500ms}, {@code 10s} and {@code 2m}. A plain number means seconds. */
+    /** A converter for durations with the unit ms, s, m, h or d. A plain number means seconds. */
     public static final class DurationConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
-            String number = text.replaceFirst("(ms|s|m)$", "");
+            String number = text.replaceFirst("(ms|s|m|h|d)$", "");
             if (!number.matches("[0-9]{1,9}") || Long.parseLong(number) == 0) {
                 throw new TypeConversionException("'" + text + "' is not a positive duration such as 500ms, 10s or 2m");
             }
             long value = Long.parseLong(number);
-            if (text.endsWith("ms")) {
-                return Duration.ofMillis(value);
-            }
-            return text.endsWith("m") ? Duration.ofMinutes(value) : Duration.ofSeconds(value);
+            return switch (text.substring(number.length())) {
+                case "ms" -> Duration.ofMillis(value);
+                case "m" -> Duration.ofMinutes(value);
+                case "h" -> Duration.ofHours(value);
+                case "d" -> Duration.ofDays(value);
+                default -> Duration.ofSeconds(value);
+            };
         }
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.cli.support;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /** A text table whose columns are as wide as their widest cell. */
 public final class Table {
@@ -25,12 +26,13 @@ public final class Table {
     /** Returns all rows, each ending in a line feed. Rows have no trailing spaces, so that scripts can split them. */
     @Override
     public String toString() {
+        int[] widths = IntStream.range(0, rows.get(0).size()).map(this::width).toArray();
         StringBuilder text = new StringBuilder();
         for (List<String> row : rows) {
             StringBuilder line = new StringBuilder();
             for (int column = 0; column < row.size(); column++) {
                 String cell = row.get(column);
-                line.append(column == 0 ? "" : GAP).append(cell).append(" ".repeat(width(column) - cell.length()));
+                line.append(column == 0 ? "" : GAP).append(cell).append(" ".repeat(widths[column] - cell.length()));
             }
             text.append(line.toString().stripTrailing()).append('\n');
         }

@@ -1,0 +1,213 @@
+package io.millrace.cli.admin;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.RouteDescription;
+import java.io.IOException;
+import java.util.List;
+import java.util.Locale;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code millrace route} commands. */
+@Command(
+        name = "route",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "Manage routes, which copy matching records to another topic.")
+public final class RouteCommands extends CommandGroup {
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new RouteCommands())
+                .addSubcommand(new Create(console))
+                .addSubcommand(new ListAll(console))
+                .addSubcommand(new Describe(console))
+                .addSubcommand(new Pause(console))
+                .addSubcommand(new Resume(console))
+                .addSubcommand(new Delete(console));
+    }
+
+    /** A command that concerns one route. */
+    abstract static class NamedRouteCommand extends ClientCommand {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Parameters(paramLabel = "NAME", description = "Route name.")
+        String name;
+
+        NamedRouteCommand(Console console) {
+            super(console);
+        }
+
+        /** Prints the state after a change. A change has no effect on a failed route, which is an error. */
+        final void report(RouteDescription route) {
+            if (route.state() == RouteDescription.State.FAILED) {
+                throw new CliException("route " + name + " has failed: " + Text.printable(route.error()));
+            }
+            console.report("route " + name + " is " + route.state().name().toLowerCase(Locale.ROOT) + "\n");
+        }
+    }
+
+    @Command(
+            name = "create",
+            mixinStandardHelpOptions = true,
+            description = "Copy committed records to another topic, exactly once and in the order of each key.",
+            footer = {"", "Example:", "  millrace route create big --from orders --to big --when 'json.amount > 100'"})
+    static final class Create extends NamedRouteCommand {
+        @Option(names = "--from", required = true, paramLabel = "TOPIC", description = "The topic to read.")
+        private String from = "";
+
+        @Option(names = "--to", required = true, paramLabel = "TOPIC", description = "The existing topic to write to.")
+        private String to = "";
+
+        @Option(names = "--when", paramLabel = "EXPR", description = "A CEL filter. Default: copy all records.")
+        private String when = "";
+
+        @Option(names = "--from-beginning", description = "Copy the existing records too.")
+        private boolean fromBeginning;
+
+        Create(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            report(client.routes().create(name, from, to, when, fromBeginning));
+        }
+    }
+
+    @Command(name = "list", mixinStandardHelpOptions = true, description = "List the routes.")
+    static final class ListAll extends ClientCommand {
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        ListAll(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            List<RouteDescription> routes = client.routes().list();
+            console.print(json ? Json.line(out -> writeAll(out, routes)) : table(routes));
+        }
+
+        private static void writeAll(JsonGenerator out, List<RouteDescription> routes) throws IOException {
+            out.writeStartObject();
+            out.writeArrayFieldStart("routes");
+            for (RouteDescription route : routes) {
+                write(out, route);
+            }
+            out.writeEndArray();
+            out.writeEndObject();
+        }
+    }
+
+    @Command(name = "describe", mixinStandardHelpOptions = true, description = "Show the lag and errors of a route.")
+    static final class Describe extends NamedRouteCommand {
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        Describe(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            RouteDescription route = client.routes().describe(name);
+            console.print(json ? Json.line(out -> write(out, route)) : text(route));
+        }
+
+        private static String text(RouteDescription route) {
+            Table partitions = new Table("PARTITION", "OFFSET", "LAG");
+            route.partitions().forEach(source -> partitions.row(source.partition(), source.offset(), source.lag()));
+            return table(List.of(route))
+                    + "\nFilter failures: " + route.filterFailures()
+                    + "\nRejected by the target: " + route.rejectedRecords()
+                    + "\nDeleted before routing: " + route.expiredRecords()
+                    + (route.error().isEmpty() ? "" : "\nError: " + Text.printable(route.error()))
+                    + "\n\n" + partitions;
+        }
+    }
+
+    @Command(name = "pause", mixinStandardHelpOptions = true, description = "Stop copying records until 'resume'.")
+    static final class Pause extends NamedRouteCommand {
+        Pause(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            report(client.routes().pause(name));
+        }
+    }
+
+    @Command(name = "resume", mixinStandardHelpOptions = true, description = "Continue where a route was paused.")
+    static final class Resume extends NamedRouteCommand {
+        Resume(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            report(client.routes().resume(name));
+        }
+    }
+
+    @Command(name = "delete", mixinStandardHelpOptions = true, description = "Delete a route. Its topics are kept.")
+    static final class Delete extends NamedRouteCommand {
+        Delete(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            client.routes().delete(name);
+            console.report("deleted " + name + "\n");
+        }
+    }
+
+    private static String table(List<RouteDescription> routes) {
+        Table table = new Table("ROUTE", "FROM", "TO", "STATE", "LAG", "ROUTED", "ERRORS", "WHEN");
+        routes.forEach(route -> table.row(
+                route.name(),
+                route.sourceTopic(),
+                route.targetTopic(),
+                route.state(),
+                route.lag(),
+                route.routedRecords(),
+                route.filterFailures() + route.rejectedRecords() + route.expiredRecords(),
+                route.filter().isEmpty() ? "-" : Text.printable(route.filter())));
+        return table.toString();
+    }
+
+    private static void write(JsonGenerator out, RouteDescription route) throws IOException {
+        out.writeStartObject();
+        out.writeStringField("name", route.name());
+        out.writeStringField("sourceTopic", route.sourceTopic());
+        out.writeStringField("targetTopic", route.targetTopic());
+        out.writeStringField("filter", route.filter());
+        out.writeStringField("state", route.state().name());
+        out.writeNumberField("lag", route.lag());
+        out.writeNumberField("routedRecords", route.routedRecords());
+        out.writeNumberField("filterFailures", route.filterFailures());
+        out.writeNumberField("rejectedRecords", route.rejectedRecords());
+        out.writeNumberField("expiredRecords", route.expiredRecords());
+        out.writeStringField("error", route.error());
+        out.writeArrayFieldStart("partitions");
+        for (RouteDescription.SourcePartition source : route.partitions()) {
+            out.writeStartObject();
+            out.writeNumberField("partition", source.partition());
+            out.writeNumberField("offset", source.offset());
+            out.writeNumberField("lag", source.lag());
+            out.writeEndObject();
+        }
+        out.writeEndArray();
+        out.writeEndObject();
+    }
+}

@@ -1,0 +1,182 @@
+package io.millrace.cli.records;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.cli.support.Text;
+import io.millrace.cli.support.TopicArgument;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.scheduler.ScheduledMessage;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code millrace scheduled} commands. */
+@Command(
+        name = "scheduled",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "List, show and cancel delayed messages and half messages.")
+public final class ScheduledCommands extends CommandGroup {
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new ScheduledCommands())
+                .addSubcommand(new ListAll(console))
+                .addSubcommand(new Show(console))
+                .addSubcommand(new Cancel(console));
+    }
+
+    @Command(
+            name = "list",
+            mixinStandardHelpOptions = true,
+            description = "List the unfinished messages of a topic, in the order in which they were stored.")
+    static final class ListAll extends ClientCommand {
+        private static final int LIMIT_MAX = 100_000;
+
+        @Mixin
+        private final TopicArgument topic = new TopicArgument();
+
+        @Option(names = "--limit", paramLabel = "N", description = "List at most N messages. Default: 100.")
+        private int limit = 100;
+
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        ListAll(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void validate() {
+            if (limit < 1 || limit > LIMIT_MAX) {
+                throw usageError("--limit is " + limit + ", but must be from 1 to " + LIMIT_MAX);
+            }
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            List<ScheduledMessage> found = client.scheduler().list(topic.name(), limit + 1);
+            List<ScheduledMessage> shown = found.subList(0, Math.min(limit, found.size()));
+            console.print(json ? Json.line(out -> writeAll(out, shown)) : table(shown));
+            if (found.size() > limit) {
+                console.err().println("millrace: the topic has more scheduled messages than --limit " + limit);
+            }
+        }
+
+        private static void writeAll(JsonGenerator out, List<ScheduledMessage> messages) throws IOException {
+            out.writeStartObject();
+            out.writeArrayFieldStart("messages");
+            for (ScheduledMessage message : messages) {
+                write(out, message);
+            }
+            out.writeEndArray();
+            out.writeEndObject();
+        }
+    }
+
+    @Command(
+            name = "show",
+            mixinStandardHelpOptions = true,
+            description = "Show the state of a message, and its record while it is unfinished.")
+    static final class Show extends ClientCommand {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Parameters(paramLabel = "ID", description = "Message id.")
+        private String id;
+
+        @Option(names = "--no-record", description = "Omit the record, which requires the right to read the topic.")
+        private boolean noRecord;
+
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        Show(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            ScheduledMessage found = client.scheduler().describe(id, !noRecord);
+            console.print(json
+                    ? Json.line(out -> write(out, found))
+                    : table(List.of(found)) + found.record().map(Show::text).orElse(""));
+        }
+
+        private static String text(ProducerRecord record) {
+            StringBuilder text = new StringBuilder(line("Key", record.key()));
+            record.headers().forEach(header -> text.append(line("Header " + header.key(), header.value())));
+            return text + line("Value", record.value());
+        }
+
+        private static String line(String label, @Nullable Bytes bytes) {
+            return Text.printable(label + ": " + (bytes == null ? "(null)" : bytes.toUtf8())) + "\n";
+        }
+    }
+
+    @Command(
+            name = "cancel",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Cancel a delayed message, or roll back a half message.",
+                "",
+                "Exit status 0 means that the message will never be delivered."
+            })
+    static final class Cancel extends ClientCommand {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Parameters(paramLabel = "ID", description = "Message id.")
+        private String id;
+
+        Cancel(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            ScheduledMessage.State state = client.scheduler().cancel(id);
+            if (state != ScheduledMessage.State.CANCELLED) {
+                throw new CliException("it is too late to cancel " + id + ": its state is " + state);
+            }
+            console.report("cancelled " + id + "\n");
+        }
+    }
+
+    private static String table(List<ScheduledMessage> messages) {
+        Table table = new Table("ID", "TOPIC", "PARTITION", "STATE", "DUE", "BYTES", "GROUP", "CHECKS");
+        messages.forEach(message -> table.row(
+                message.id(),
+                message.topic(),
+                message.partition(),
+                message.state(),
+                message.deliverAt(),
+                message.sizeBytes(),
+                message.producerGroup().isEmpty() ? "-" : Text.printable(message.producerGroup()),
+                message.producerGroup().isEmpty() ? "-" : message.checks()));
+        return table.toString();
+    }
+
+    private static void write(JsonGenerator out, ScheduledMessage message) throws IOException {
+        out.writeStartObject();
+        out.writeStringField("id", message.id());
+        out.writeStringField("topic", message.topic());
+        out.writeNumberField("partition", message.partition());
+        out.writeStringField("state", message.state().name());
+        out.writeNumberField("deliverAtMillis", message.deliverAt().toEpochMilli());
+        out.writeNumberField("sizeBytes", message.sizeBytes());
+        out.writeStringField("producerGroup", message.producerGroup());
+        out.writeNumberField("checks", message.checks());
+        if (message.record().isPresent()) {
+            ProducerRecord record = message.record().get();
+            RecordFormat.writeContent(out, record.key(), record.value(), record.headers());
+        }
+        out.writeEndObject();
+    }
+}
