@@ -311,7 +311,7 @@ final class BenchMain implements Callable<Integer> {
         }
     }
 
-    private static void delete(Path all) {
+    static void delete(Path all) {
         try (Stream<Path> files = Files.walk(all)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.deleteIfExists(file);
