@@ -19,6 +19,8 @@ import io.millrace.broker.coordinator.group.GroupLagCache;
 import io.millrace.broker.coordinator.transaction.MarkerWriter;
 import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.broker.coordinator.transfer.InternalProducer;
+import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
@@ -93,6 +95,13 @@ final class RequestServices {
                 producerIds,
                 Math.toIntExact(settings.transactions().maxTimeout().toMillis()));
         core.transactions().connect(new MarkerWriter(topics::metadata, gateway, groups, shared.clocks()::latestMillis));
+        InternalProducer producer = new InternalProducer(
+                topics::metadata,
+                gateway,
+                () -> liveSettings.get().messageBytesMax(),
+                settings.requestBytesMax(),
+                shared.clocks()::latestMillis);
+        PartitionReader reader = new PartitionReader(topics::metadata, gateway);
         startOrphanCheck(gateway, transactions, groups);
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());

@@ -8,5 +8,13 @@ public final class Idempotence {
      */
     public static final int RETAINED_BATCHES = 16;
 
+    /** The lowest producer id that is reserved for the brokers' internal producer (decision 050). */
+    public static final long INTERNAL_PRODUCER_ID_MIN = 1L << 62;
+
     private Idempotence() {}
+
+    /** Returns whether a producer id is reserved for brokers. Such a producer writes one batch per epoch. */
+    public static boolean isInternal(long producerId) {
+        return producerId >= INTERNAL_PRODUCER_ID_MIN;
+    }
 }

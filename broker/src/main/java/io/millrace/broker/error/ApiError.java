@@ -236,6 +236,10 @@ public sealed interface ApiError {
 
     record TooManyScheduledMessages(long limit) implements ApiError {}
 
+    record UnknownRoute(String route) implements ApiError {}
+
+    record RouteAlreadyExists(String route) implements ApiError {}
+
     record UnknownUser(String user) implements ApiError {}
 
     record UserAlreadyExists(String user) implements ApiError {}

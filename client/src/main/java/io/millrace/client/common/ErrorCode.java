@@ -196,6 +196,10 @@ public enum ErrorCode {
     UNKNOWN_SCHEDULED_MESSAGE(Effect.NOT_APPLIED),
     /** The number of pending messages has reached the broker setting {@code millrace.scheduler.max-pending}. */
     TOO_MANY_SCHEDULED_MESSAGES(Effect.NOT_APPLIED),
+    /** The route does not exist. Metadata: {@code route}. */
+    UNKNOWN_ROUTE(Effect.NOT_APPLIED),
+    /** A route with this name has other topics or another filter. Metadata: {@code route}. */
+    ROUTE_ALREADY_EXISTS(Effect.NOT_APPLIED),
 
     /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
     CONNECTION_FAILED(Effect.NOT_APPLIED),

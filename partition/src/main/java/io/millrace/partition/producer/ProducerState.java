@@ -1,5 +1,6 @@
 package io.millrace.partition.producer;
 
+import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -126,6 +127,13 @@ public final class ProducerState {
      */
     public WriteVerdict propose(
             Optional<ProducerBatch> batch, int recordCount, List<ContentHash> hashes, long nextOffset, long nowMillis) {
+        if (batch.isPresent()
+                && Idempotence.isInternal(batch.get().producerId())
+                && producers.checkSequence(batch.get()) != SequenceVerdict.Accepted.ACCEPTED) {
+            // The retry may differ from the original. A rejection would be sent at once, while the original can still
+            // be truncated, so the response must wait for the commit instead.
+            return new WriteVerdict.AlreadyWritten(-1, true, List.of());
+        }
         SequenceVerdict sequence = batch.map(rules::checkNonTransactional).orElse(SequenceVerdict.Accepted.ACCEPTED);
         if (sequence instanceof SequenceVerdict.Duplicate original) {
             return resolveRetry(original, recordCount, hashes);

@@ -1,5 +1,6 @@
 package io.millrace.partition.producer;
 
+import io.millrace.protocol.Idempotence;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The number of producers is limited. When the limit is exceeded, the producer that wrote least recently is evicted,
  * and its next batch comes from an unknown producer. Idle producers also expire, based on the {@link LogTime} entries
- * in the log. A producer with an open transaction is neither evicted nor expired.
+ * in the log. A producer with an open transaction is neither evicted nor expired. Internal producers cannot
+ * detect an eviction, so they are not evicted while they take at most half of the table. They do expire.
  */
 public final class ProducerTable {
     /** Must be the same on all replicas. A producer takes less than 1 KiB. */
@@ -51,6 +53,7 @@ public final class ProducerTable {
     private final TreeMap<Long, Long> byOrdinal = new TreeMap<>();
 
     private long nextOrdinal;
+    private int internalProducers;
     /** In ascending order. Only the marks needed to expire producers are kept. */
     private List<Mark> marks = List.of();
 
@@ -138,7 +141,7 @@ public final class ProducerTable {
         undos.add(new Undo(index, id, before));
         set(id, new TrackedProducer(nextOrdinal++, after));
         if (producers.size() > producersMax) {
-            evictOldest(index, nextOrdinal, 1);
+            evictOldest(index, nextOrdinal, 1, internalProducers <= producersMax / 2);
         }
         ProducerStateEntry proposedState = proposed.get(id);
         if (proposedState != null
@@ -149,13 +152,13 @@ public final class ProducerTable {
     }
 
     /** Evicts up to {@code limit} producers that last wrote before this ordinal and have no open transaction. */
-    private void evictOldest(long index, long beforeOrdinal, int limit) {
+    private void evictOldest(long index, long beforeOrdinal, int limit, boolean keepInternal) {
         int evicted = 0;
         for (var oldest = byOrdinal.firstEntry();
                 oldest != null && oldest.getKey() < beforeOrdinal && evicted < limit;
                 oldest = byOrdinal.higherEntry(oldest.getKey())) {
             long id = oldest.getValue();
-            if (!inTransaction.test(id)) {
+            if (!(keepInternal && Idempotence.isInternal(id)) && !inTransaction.test(id)) {
                 undos.add(new Undo(index, id, producers.get(id)));
                 set(id, null);
                 evicted++;
@@ -177,7 +180,7 @@ public final class ProducerTable {
         marks = List.copyOf(after);
         Mark first = marks.get(0);
         if (first.millis() <= time.expireBefore()) {
-            evictOldest(index, first.ordinal(), Integer.MAX_VALUE);
+            evictOldest(index, first.ordinal(), Integer.MAX_VALUE, false);
         }
     }
 
@@ -223,6 +226,7 @@ public final class ProducerTable {
         copy.producers.putAll(producers);
         copy.byOrdinal.putAll(byOrdinal);
         copy.nextOrdinal = nextOrdinal;
+        copy.internalProducers = internalProducers;
         copy.marks = marks;
         copy.undos.addAll(undos);
         copy.marksUndos.addAll(marksUndos);
@@ -286,6 +290,9 @@ public final class ProducerTable {
 
     private void set(long producerId, @Nullable TrackedProducer tracked) {
         TrackedProducer replaced = tracked == null ? producers.remove(producerId) : producers.put(producerId, tracked);
+        if (Idempotence.isInternal(producerId)) {
+            internalProducers += (tracked == null ? 0 : 1) - (replaced == null ? 0 : 1);
+        }
         if (replaced != null) {
             byOrdinal.remove(replaced.ordinal());
         }

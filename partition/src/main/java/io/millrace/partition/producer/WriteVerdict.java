@@ -16,7 +16,8 @@ public sealed interface WriteVerdict {
     /**
      * Append nothing, because all records already exist. They may not be committed yet.
      *
-     * @param baseOffset the offset of the first record that an earlier attempt wrote; -1 if it wrote none
+     * @param baseOffset the offset of the first record that an earlier attempt wrote; -1 if it wrote none, and for
+     *     an internal producer
      * @param repeated whether the request is an idempotent producer's retry
      * @param duplicates the records that the request did not write
      */
@@ -26,7 +27,7 @@ public sealed interface WriteVerdict {
          * everything in flight.
          */
         public long awaitedOffset() {
-            return duplicates.isEmpty() ? baseOffset : Long.MAX_VALUE;
+            return duplicates.isEmpty() && baseOffset >= 0 ? baseOffset : Long.MAX_VALUE;
         }
     }
 

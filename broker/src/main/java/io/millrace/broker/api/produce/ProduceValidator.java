@@ -12,6 +12,7 @@ import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.produce.ContentHashes;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.ByteStrings;
@@ -357,6 +358,8 @@ public final class ProduceValidator {
             RecordBatch batch, ProduceRequest request, boolean transactional) {
         if (batch.isControl()) {
             return invalidBatch("control batches are not accepted");
+        } else if (Idempotence.isInternal(batch.producerId())) {
+            return invalidBatch("producer id " + batch.producerId() + " is reserved for brokers");
         } else if (batch.isTransactional() != transactional) {
             return invalidBatch(
                     transactional

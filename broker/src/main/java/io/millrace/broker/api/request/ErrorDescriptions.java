@@ -317,6 +317,7 @@ public final class ErrorDescriptions {
         }
         return TransactionErrors.describe(apiError)
                 .or(() -> SchedulerErrors.describe(apiError))
+                .or(() -> RouteErrors.describe(apiError))
                 .orElseGet(() -> describeAvailabilityError(apiError));
     }
 

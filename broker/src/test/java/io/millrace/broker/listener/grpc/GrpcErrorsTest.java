@@ -424,6 +424,8 @@ class GrpcErrorsTest {
                         "limit"),
                 row(new ApiError.UnknownScheduledMessage("t:1"), Code.NOT_FOUND, ErrorReason.UNKNOWN_SCHEDULED_MESSAGE, false, "id"),
                 row(new ApiError.TooManyScheduledMessages(1), Code.RESOURCE_EXHAUSTED, ErrorReason.TOO_MANY_SCHEDULED_MESSAGES, false, "limit"),
+                row(new ApiError.UnknownRoute("r"), Code.NOT_FOUND, ErrorReason.UNKNOWN_ROUTE, false, "route"),
+                row(new ApiError.RouteAlreadyExists("r"), Code.ALREADY_EXISTS, ErrorReason.ROUTE_ALREADY_EXISTS, false, "route"),
                 row(new ApiError.UnstableOffsets("g"), Code.UNAVAILABLE, ErrorReason.UNSTABLE_OFFSETS, true, "group"),
                 row(
                         new ApiError.InternalServerError("a1"),

@@ -1,0 +1,20 @@
+package io.millrace.broker.coordinator.transfer.model;
+
+import io.millrace.protocol.record.StoredRecord;
+import java.util.List;
+
+/**
+ * The result of an internal read.
+ *
+ * @param records in offset order; they do not keep their batches in memory
+ * @param nextOffset where to continue. A requested offset below it that has no record here is deleted, aborted or a
+ *     transaction marker.
+ * @param endOffset the last stable offset
+ * @param topicDeleted if true, there are no records and the offsets have no meaning
+ */
+public record ReadResult(
+        List<StoredRecord> records, long nextOffset, long logStartOffset, long endOffset, boolean topicDeleted) {
+    public ReadResult {
+        records = List.copyOf(records);
+    }
+}

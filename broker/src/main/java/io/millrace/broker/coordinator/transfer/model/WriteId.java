@@ -1,0 +1,44 @@
+package io.millrace.broker.coordinator.transfer.model;
+
+import io.millrace.protocol.Idempotence;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+
+/**
+ * The identity of an internal write. A partition appends at most one batch for it.
+ *
+ * <p>The caller must commit the number before the first attempt. It must not start a higher number on a partition until
+ * the lower one has completed there, because the partition would treat the lower one as written.
+ *
+ * @param writer a name that is never used again with lower numbers, even after its owner is deleted and recreated
+ * @param number not negative; increases with each write, and may have gaps
+ */
+public record WriteId(String writer, long number) {
+    /** The total size of messages that always fits into one write, as measured by {@code InternalProducer.sizeOf}. */
+    public static final int BATCH_BYTES_MAX = 256 << 10;
+
+    private static final int EPOCH_BITS = 15;
+
+    public WriteId {
+        if (number < 0) {
+            throw new IllegalArgumentException("negative write number: " + number);
+        }
+    }
+
+    /** Returns the batch's producer id. The formula must never change, because retries span upgrades. */
+    public long producerId() {
+        try {
+            byte[] hash = MessageDigest.getInstance("SHA-256")
+                    .digest(((number >> EPOCH_BITS) + ":" + writer).getBytes(StandardCharsets.UTF_8));
+            return Idempotence.INTERNAL_PRODUCER_ID_MIN | (ByteBuffer.wrap(hash).getLong() >>> 2);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    public short epoch() {
+        return (short) (number & Short.MAX_VALUE);
+    }
+}
