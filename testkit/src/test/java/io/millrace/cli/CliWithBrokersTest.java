@@ -276,6 +276,8 @@ class CliWithBrokersTest {
                 "bench json --read",
                 "bench json --rate 10 --warm-up 1ms --duration 100ms");
         assertThat(commandsWithJsonOption(MillraceCli.commandLine(Console.ofProcess())))
+                // WorkQueueTest checks these.
+                .filteredOn(name -> !name.matches("millrace (queue list|queue describe|dlq list)"))
                 // CliWithSecurityTest checks these, because they require security.
                 .filteredOn(name -> !name.matches("millrace (user list|acl list|acl check)"))
                 .allMatch(name -> commands.stream().anyMatch(command -> ("millrace " + command).startsWith(name)));

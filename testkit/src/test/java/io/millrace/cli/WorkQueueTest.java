@@ -1,0 +1,237 @@
+package io.millrace.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.queue.DeadLetter;
+import io.millrace.client.queue.MessageHandler;
+import io.millrace.client.queue.QueueAdmin;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.queue.ShareGroupDescription;
+import io.millrace.protocol.Bytes;
+import io.millrace.testkit.EmbeddedCluster;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests work queues through the Java client and the CLI, against a real broker. */
+@Tag("slow")
+@Timeout(60)
+class WorkQueueTest {
+    private static final EmbeddedCluster CLUSTER = EmbeddedCluster.start(1, Map.of());
+    private static final Duration WAIT = Duration.ofSeconds(45);
+
+    private final MillraceClient client = CLUSTER.client();
+    private final QueueAdmin admin = client.queueAdmin();
+
+    @SuppressWarnings("NullAway.Init") // Set by JUnit.
+    @TempDir
+    private Path configHome;
+
+    @AfterEach
+    void closeClient() {
+        client.close();
+    }
+
+    @AfterAll
+    static void stopCluster() {
+        CLUSTER.close();
+    }
+
+    @Test
+    void consumersKeepKeyOrderAcrossRetries() throws Exception {
+        create("ordered", Map.of("ordering", "key", "retry.backoff.ms", "1"));
+        List<String> steps = List.of("a", "b", "flaky", "c", "d");
+        for (int key = 0; key < 10; key++) {
+            send("ordered", "key-" + key, steps.toArray(String[]::new));
+        }
+        Map<Bytes, List<String>> handled = new ConcurrentHashMap<>();
+        CountDownLatch remaining = new CountDownLatch(50);
+        MessageHandler handler = message -> {
+            if (valueOf(message).equals("flaky") && message.deliveryCount() == 1) {
+                throw new IOException("try again");
+            }
+            handled.computeIfAbsent(Objects.requireNonNull(message.record().key()), key -> new CopyOnWriteArrayList<>())
+                    .add(valueOf(message));
+            remaining.countDown();
+        };
+        QueueSettings settings = QueueSettings.DEFAULT.withWorkers(3).withPrefetch(2);
+        try (QueueConsumer first = client.queue("ordered", List.of("ordered"), settings);
+                QueueConsumer second = client.queue("ordered", List.of("ordered"), settings)) {
+            CompletableFuture.allOf(first.ready(), second.ready()).get();
+            var running = CompletableFuture.anyOf(first.processAsync(handler), second.processAsync(handler));
+            remaining.await();
+            assertThat(running).isNotDone();
+        }
+
+        assertThat(handled.values()).hasSize(10).allMatch(steps::equals);
+        ShareGroupDescription group = admin.describeGroup("ordered");
+        assertThat(group.members()).isEmpty();
+        assertThat(group.partitions().get(0).startOffset()).isEqualTo(50);
+    }
+
+    @Test
+    void hungHandlerEndsInADeadLetterAfterItsRetries() {
+        create("hung", Map.of("max.retries", "1", "retry.backoff.ms", "1"));
+        send("hung", "k", "job");
+        QueueSettings settings = QueueSettings.DEFAULT.withProcessingTimeout(Duration.ofMillis(50));
+        var running =
+                client.queue("hung", List.of("hung"), settings).processAsync(message -> new CountDownLatch(1).await());
+
+        DeadLetter letter = awaitDeadLetter("hung", "hung");
+        assertThat(letter.reason()).contains("processingTimeout");
+        assertThat(letter.retries()).isEqualTo(1);
+        assertThat(running).isNotDone();
+    }
+
+    @Test
+    void readySubscriptionGetsTheLaterMessagesThatMatchItsFilter() throws Exception {
+        create("live", Map.of("auto.offset.reset", "latest", "filter", "json.amount > 100"));
+        send("live", "k", "{\"amount\":200}");
+        QueueConsumer queue = client.queue("live", "live");
+        queue.ready().get();
+        send("live", "k", "{\"amount\":1}", "not JSON", "{\"amount\":300}");
+
+        assertThat(valueOf(next(queue))).isEqualTo("{\"amount\":300}");
+    }
+
+    @Test
+    void closeReturnsMessagesWithoutUsingARetry() {
+        create("returned", Map.of("lease.ms", "3600000"));
+        send("returned", "k", "job");
+        try (QueueConsumer queue = client.queue("returned", "returned")) {
+            next(queue);
+        }
+
+        assertThat(next(client.queue("returned", "returned")).deliveryCount()).isEqualTo(1);
+    }
+
+    @Test
+    void leasesDelaysAndAcknowledgementsSurviveARestart() throws Exception {
+        create("durable", Map.of("ordering", "key", "lease.ms", "3600000", "retry.backoff.ms", "0"));
+        send("durable", "slow", "delayed", "blocked");
+        send("durable", "k", "done", "held", "last");
+        QueueConsumer queue = client.queue("durable", "durable");
+        next(queue).release(Duration.ofHours(1)).get();
+        next(queue).ack().get();
+        QueueMessage held = next(queue);
+
+        CLUSTER.stopBroker(1);
+        CLUSTER.startBroker(1);
+
+        held.renew().get();
+        held.ack().get();
+        assertThat(queue.receive(10, WAIT)).map(WorkQueueTest::valueOf).containsExactly("last");
+    }
+
+    @Test
+    void unknownTopicAndInvalidSettingAreReported() {
+        assertThatThrownBy(() -> client.queue("invalid", "missing").process(message -> {}))
+                .isInstanceOfSatisfying(
+                        MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC));
+        assertThatThrownBy(() -> admin.alterGroup("invalid", Map.of("ordering", "random")))
+                .hasMessageContaining("none or key");
+    }
+
+    @Test
+    void redriveAndPurgeAffectOnlyTheirGroup() throws Exception {
+        client.admin().createTopic("mail", 1, 1);
+        send("mail", "k", "ann", "bob");
+        assertThat(cli("queue configure a -s max.retries=7")).containsPattern("max.retries +7");
+        for (String group : List.of("a", "b")) {
+            assertThat(cli("queue consume mail -n 1 -g " + group)).isEqualTo("ann\n");
+            assertThat(cli("queue consume mail -n 1 --reject bounced -g " + group)).isEqualTo("bob\n");
+            awaitDeadLetter(group, "mail");
+        }
+        assertThat(cli("dlq show mail 0:0")).contains("\"bob\"", "dlq.failure.reason", "bounced");
+        assertThat(cli("queue describe a")).containsPattern("mail-0 +2 +0 +0 +0 +1 +0");
+        JsonConvention convention = new JsonConvention();
+        for (String command : List.of("queue list", "queue describe a", "dlq list mail -g a")) {
+            convention.check(command, new ObjectMapper().readTree(cli(command + " --json")));
+        }
+        assertThat(convention.violations()).isEmpty();
+
+        cli("dlq purge mail -g b");
+        assertThat(cli("dlq list mail -g b")).hasLineCount(1);
+        assertThat(cli("dlq list mail -g a")).containsPattern("0:0 +0:1 +k +0 +bounced").hasLineCount(2);
+        cli("dlq redrive mail -g a");
+        assertThat(cli("queue consume mail -n 1 -g a --format %t/%o/%v/%h")).isEqualTo("mail/1/bob/");
+        send("mail", "k", "cy");
+        assertThat(cli("queue consume mail -n 1 -g b")).isEqualTo("cy\n");
+
+        cli("queue delete b");
+        assertThat(cli("queue list")).contains("\na ").doesNotContain("\nb ");
+    }
+
+    /** Creates a topic and a group with the same name. */
+    private void create(String name, Map<String, String> settings) {
+        client.admin().createTopic(name, 1, 1);
+        admin.alterGroup(name, settings);
+    }
+
+    private void send(String topic, String key, String... values) {
+        try (Producer producer = client.newProducer()) {
+            for (String value : values) {
+                producer.sendSync(ProducerRecord.of(topic, Bytes.utf8(key), Bytes.utf8(value)));
+            }
+        }
+    }
+
+    private static QueueMessage next(QueueConsumer queue) {
+        return queue.receive(1, WAIT).get(0);
+    }
+
+    private static String valueOf(QueueMessage message) {
+        return Objects.requireNonNull(message.record().value()).toUtf8();
+    }
+
+    private DeadLetter awaitDeadLetter(String group, String topic) {
+        ShareGroupDescription described;
+        do {
+            described = admin.describeGroup(group);
+        } while (described.partitions().stream().allMatch(progress -> progress.deadLettered() == 0));
+        List<DeadLetter> letters = admin.listDeadLetters(group, topic, 10);
+        assertThat(letters).hasSize(1);
+        return letters.get(0);
+    }
+
+    private String cli(String command) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(err, true, UTF_8),
+                Map.of("MILLRACE_BOOTSTRAP", CLUSTER.bootstrap(), "XDG_CONFIG_HOME", configHome.toString()),
+                false);
+        int status = MillraceCli.run(console, command.split(" "));
+        assertThat(status).as("%s: %s", command, err.toString(UTF_8)).isZero();
+        return out.toString(UTF_8);
+    }
+}
