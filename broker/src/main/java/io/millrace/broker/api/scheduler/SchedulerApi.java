@@ -1,0 +1,242 @@
+package io.millrace.broker.api.scheduler;
+
+import io.millrace.broker.api.group.GroupRequestValidator;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.coordinator.scheduler.ScheduledId;
+import io.millrace.broker.coordinator.scheduler.SchedulerClient;
+import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
+import io.millrace.broker.coordinator.scheduler.state.MessageStatus;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerCommand;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerReply;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.quota.RateQuota;
+import io.millrace.broker.security.quota.Throttle;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.CancelScheduledMessageRequest;
+import io.millrace.protocol.v1.CommitMessageRequest;
+import io.millrace.protocol.v1.DelayedMessage;
+import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesResponse;
+import io.millrace.protocol.v1.PollMessageChecksRequest;
+import io.millrace.protocol.v1.PollMessageChecksResponse;
+import io.millrace.protocol.v1.PrepareMessageRequest;
+import io.millrace.protocol.v1.Record;
+import io.millrace.protocol.v1.ScheduleMessagesRequest;
+import io.millrace.protocol.v1.ScheduleMessagesResponse;
+import io.millrace.protocol.v1.ScheduledMessage;
+import io.millrace.protocol.v1.ScheduledState;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+
+/** The operations of SchedulerService, which {@code scheduler.proto} documents with their errors. Thread-safe. */
+public final class SchedulerApi {
+    private static final int PAGE_SIZE_DEFAULT = 100;
+    private static final int PAGE_SIZE_MAX = 1_000;
+
+    private final AccessControl access;
+    private final RateQuota quota;
+    private final TopicLookup topics;
+    private final ScheduleValidator validator;
+    private final SchedulerClient schedulers;
+    private final RequestTimeouts timeouts;
+
+    /** @param quota the produce quota, which is charged when a message is stored */
+    public SchedulerApi(AccessControl access, RateQuota quota, TopicLookup topics, ScheduleValidator validator, SchedulerClient schedulers, RequestTimeouts timeouts) {
+        this.access = access;
+        this.quota = quota;
+        this.topics = topics;
+        this.validator = validator;
+        this.schedulers = schedulers;
+        this.timeouts = timeouts;
+    }
+
+    public CompletionStage<ScheduleMessagesResponse> scheduleMessages(ScheduleMessagesRequest request, RequestContext caller) {
+        TopicMetadata topic = authorized(caller, Operation.WRITE, request.getTopic());
+        List<SchedulerClient.Submission> messages = validator.validate(topic, request.getMessagesList());
+        UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
+        charge(caller, request.getSerializedSize());
+        return schedulers.store(topic, key, messages, Optional.empty(), timeouts.timeoutMillis(caller)).thenApply(stored -> {
+            ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
+            long id = stored.firstId();
+            for (SchedulerClient.Submission message : messages) {
+                response.addReceiptsBuilder()
+                        .setId(new ScheduledId(topic.name(), id++).toString())
+                        .setDeliverAtMillis(message.millis() + (message.relative() ? stored.acceptedMillis() : 0));
+            }
+            return response.build();
+        });
+    }
+
+    public CompletionStage<ScheduledMessage> prepareMessage(PrepareMessageRequest request, RequestContext caller) {
+        TopicMetadata topic = authorizedProducer(caller, request.getTopic(), request.getProducerGroup());
+        IndexEntry.Half half = ScheduleValidator.half(request);
+        DelayedMessage.Builder message = DelayedMessage.newBuilder().setDelayMillis(half.checkIntervalMillis());
+        if (request.hasRecord()) {
+            message.setRecord(request.getRecord());
+        }
+        if (request.hasPartition()) {
+            message.setPartition(request.getPartition());
+        }
+        List<SchedulerClient.Submission> messages = validator.validate(topic, List.of(message.build()));
+        UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
+        charge(caller, request.getSerializedSize());
+        // The message is looked up, because a check may have decided it if this request is a retry.
+        return schedulers.store(topic, key, messages, Optional.of(half), timeouts.timeoutMillis(caller))
+                .thenCompose(stored -> call(topic, stored.firstId(), SchedulerCommand.Describe::new, caller))
+                .thenApply(entry -> message(topic, entry).build());
+    }
+
+    public CompletionStage<ScheduledMessage> commitMessage(CommitMessageRequest request, RequestContext caller) {
+        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Commit::new, caller);
+    }
+
+    public CompletionStage<ScheduledMessage> cancelScheduledMessage(CancelScheduledMessageRequest request, RequestContext caller) {
+        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Cancel::new, caller);
+    }
+
+    /** Describes a message without its record. */
+    public CompletionStage<ScheduledMessage> describe(String id, RequestContext caller) {
+        return byId(id, Operation.DESCRIBE, SchedulerCommand.Describe::new, caller);
+    }
+
+    /** @param account is charged for the record until the caller closes it */
+    public CompletionStage<ScheduledMessage> describeScheduledMessage(DescribeScheduledMessageRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
+        if (!request.getIncludeRecord()) {
+            return describe(request.getId(), caller);
+        }
+        ScheduledId id = ScheduledId.parse("id", request.getId());
+        TopicMetadata topic = authorized(caller, Operation.READ, id.topic());
+        return call(topic, id.number(), SchedulerCommand.Describe::new, caller)
+                .thenCompose(entry -> withRecords(topic, List.of(entry), account))
+                .thenApply(messages -> messages.get(0));
+    }
+
+    public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(ListScheduledMessagesRequest request, RequestContext caller) {
+        TopicMetadata topic = authorized(caller, Operation.DESCRIBE, request.getTopic());
+        ScheduleValidator.checkRange("page_size", request.getPageSize(), 0, PAGE_SIZE_MAX);
+        int pageSize = request.getPageSize() == 0 ? PAGE_SIZE_DEFAULT : request.getPageSize();
+        String token = request.getPageToken();
+        long afterId = token.isEmpty() ? 0 : ScheduledId.parse("page_token", token).number();
+        SchedulerCommand command = new SchedulerCommand.ListMessages(topic.id(), afterId, pageSize + 1);
+        return schedulers.find(topic, command, timeouts.timeoutMillis(caller)).thenApply(found -> {
+            var response = ListScheduledMessagesResponse.newBuilder().setTotal(found.total());
+            found.entries().stream().limit(pageSize).forEach(entry -> response.addMessages(message(topic, entry)));
+            if (found.entries().size() > pageSize) {
+                response.setNextPageToken(response.getMessages(pageSize - 1).getId());
+            }
+            return response.build();
+        });
+    }
+
+    /** @param account is charged for the records; once it is closed, the checks are left to the other members */
+    public CompletionStage<PollMessageChecksResponse> pollMessageChecks(PollMessageChecksRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
+        String group = request.getProducerGroup();
+        TopicMetadata topic = authorizedProducer(caller, request.getTopic(), group);
+        long waitMillis = Math.min(Integer.toUnsignedLong(request.getMaxWaitMillis()), SchedulerStateMachine.WAIT_MILLIS_MAX);
+        return schedulers.awaitChecks(topic, group, waitMillis, timeouts.timeoutMillis(caller, waitMillis))
+                .thenCompose(ended -> account.isClosed()
+                        ? CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0))
+                        : schedulers.find(topic, new SchedulerCommand.TakeChecks(topic.id(), group), timeouts.timeoutMillis(caller)))
+                .thenCompose(found -> withRecords(topic, found.entries(), account))
+                .thenApply(messages -> PollMessageChecksResponse.newBuilder()
+                        .addAllMessages(messages.stream().filter(ScheduledMessage::hasRecord).toList())
+                        .build());
+    }
+
+    private TopicMetadata authorized(RequestContext caller, Operation operation, String topic) {
+        access.require(caller, operation, Resource.topic(topic));
+        return topics.topic(topic);
+    }
+
+    private TopicMetadata authorizedProducer(RequestContext caller, String topic, String group) {
+        access.require(caller, Operation.READ, Resource.group(group));
+        GroupRequestValidator.checkName("producer_group", group);
+        return authorized(caller, Operation.WRITE, topic);
+    }
+
+    private void charge(RequestContext caller, int bytes) {
+        Throttle throttle = quota.of(caller.principal());
+        if (throttle != null && !throttle.tryAcquire(bytes)) {
+            throw throttle.exceeded();
+        }
+    }
+
+    private CompletionStage<ScheduledMessage> byId(String text, Operation operation, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
+        ScheduledId id = ScheduledId.parse("id", text);
+        TopicMetadata topic = authorized(caller, operation, id.topic());
+        return call(topic, id.number(), command, caller).thenApply(entry -> message(topic, entry).build());
+    }
+
+    /** @param command creates the command from the ids of the topic and the message */
+    private CompletionStage<IndexEntry> call(TopicMetadata topic, long id, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
+        return schedulers.find(topic, command.apply(topic.id(), id), timeouts.timeoutMillis(caller)).thenApply(found -> {
+            if (found.entries().isEmpty()) {
+                throw new ApiError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString()).asException();
+            }
+            return found.entries().get(0);
+        });
+    }
+
+    private CompletionStage<List<ScheduledMessage>> withRecords(TopicMetadata topic, List<IndexEntry> entries, ResponseMemoryPool.Account account) {
+        List<IndexEntry> unfinished = entries.stream().filter(entry -> !entry.status().isFinished()).toList();
+        if (!unfinished.isEmpty()) {
+            account.newReservation().resize(unfinished.stream().mapToLong(IndexEntry::sizeBytes).sum());
+        }
+        return schedulers.read(topic, unfinished).thenApply(records -> entries.stream()
+                .map(entry -> {
+                    ScheduledMessage.Builder message = message(topic, entry);
+                    Optional.ofNullable(records.get(entry.id())).ifPresent(it -> message.setRecord(record(it)));
+                    return message.build();
+                })
+                .toList());
+    }
+
+    private static ScheduledMessage.Builder message(TopicMetadata topic, IndexEntry entry) {
+        ScheduledMessage.Builder message = ScheduledMessage.newBuilder()
+                .setId(new ScheduledId(topic.name(), entry.id()).toString())
+                .setTopic(topic.name())
+                .setPartition(entry.partition())
+                .setState(state(entry.status()))
+                .setDeliverAtMillis(entry.dueMillis())
+                .setSizeBytes(entry.sizeBytes());
+        entry.half().ifPresent(half -> message.setProducerGroup(half.producerGroup()).setChecks(half.checks()));
+        return message;
+    }
+
+    private static ScheduledState state(MessageStatus status) {
+        return switch (status) {
+            case PENDING -> ScheduledState.SCHEDULED_STATE_PENDING;
+            case PREPARED -> ScheduledState.SCHEDULED_STATE_PREPARED;
+            case DELIVERING -> ScheduledState.SCHEDULED_STATE_DELIVERING;
+            case DELIVERED -> ScheduledState.SCHEDULED_STATE_DELIVERED;
+            case CANCELLED -> ScheduledState.SCHEDULED_STATE_CANCELLED;
+            case UNDECIDED, REJECTED, DEAD_LETTER -> ScheduledState.SCHEDULED_STATE_DEAD_LETTER;
+            case LOST -> ScheduledState.SCHEDULED_STATE_LOST;
+        };
+    }
+
+    private static Record record(StoredRecord stored) {
+        Record.Builder record = Record.newBuilder();
+        Optional.ofNullable(stored.key()).map(ByteStrings::wrap).ifPresent(record::setKey);
+        Optional.ofNullable(stored.value()).map(ByteStrings::wrap).ifPresent(record::setValue);
+        for (var header : stored.headers()) {
+            var added = record.addHeadersBuilder().setKey(header.key());
+            Optional.ofNullable(header.value()).map(ByteStrings::wrap).ifPresent(added::setValue);
+        }
+        return record.build();
+    }
+}

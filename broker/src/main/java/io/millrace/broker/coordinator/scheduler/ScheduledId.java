@@ -1,0 +1,24 @@
+package io.millrace.broker.coordinator.scheduler;
+
+import io.millrace.broker.error.ApiError;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** The public id of a scheduled message. It contains the topic, which determines the ACLs and the coordinator. */
+public record ScheduledId(String topic, long number) {
+    private static final Pattern FORMAT = Pattern.compile("([\\w.-]{1,249}):(\\d{1,18})");
+
+    /** @throws io.millrace.broker.error.ApiException INVALID_REQUEST if the text is not an id */
+    public static ScheduledId parse(String field, String text) {
+        Matcher parts = FORMAT.matcher(text);
+        if (!parts.matches()) {
+            throw new ApiError.InvalidRequest(field, "is not the id of a scheduled message, such as 'orders:17'").asException();
+        }
+        return new ScheduledId(parts.group(1), Long.parseLong(parts.group(2)));
+    }
+
+    @Override
+    public String toString() {
+        return topic + ":" + number;
+    }
+}

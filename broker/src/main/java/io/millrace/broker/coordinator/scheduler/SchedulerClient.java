@@ -1,0 +1,135 @@
+package io.millrace.broker.coordinator.scheduler;
+
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.coordinator.runtime.CoordinatorClient;
+import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
+import io.millrace.broker.coordinator.runtime.CoordinatorJson;
+import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerCommand;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerReply;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/** The client of the cluster's schedulers. Its stages fail with an {@link ApiException}. Thread-safe. */
+public final class SchedulerClient {
+    static final CoordinatorJson<SchedulerCommand, SchedulerReply> MESSAGES =
+            new CoordinatorJson<>(SchedulerCommand.class, SchedulerReply.class);
+    private static final long LOAD_REFRESH_MILLIS = 1_000;
+
+    /** A validated message. See {@link SchedulerCommand.NewMessage}. */
+    public record Submission(StoredRecord record, int sizeBytes, int partition, boolean relative, long millis) {}
+
+    private final CoordinatorClient<SchedulerCommand, SchedulerReply> coordinators;
+
+    /** Only creates the payload topic, which must have the same partitions as the index. */
+    private final CoordinatorClient<SchedulerCommand, SchedulerReply> payloadTopic;
+
+    private final PartitionGateway gateway;
+    private final PayloadStore payloads;
+    private final Map<Integer, Long> loads = new ConcurrentHashMap<>();
+    private final AtomicLong refreshAtMillis = new AtomicLong(Long.MIN_VALUE);
+
+    public SchedulerClient(Supplier<ClusterMetadata> metadata, PartitionGateway gateway, ControllerClient controller, PayloadStore payloads) {
+        this.coordinators = new CoordinatorClient<>(TopicName.SCHEDULER, MESSAGES, metadata, gateway, controller);
+        this.payloadTopic = new CoordinatorClient<>(TopicName.SCHEDULER_PAYLOADS, MESSAGES, metadata, gateway, controller);
+        this.gateway = gateway;
+        this.payloads = payloads;
+    }
+
+    /** Stores all messages or none. A repeated request key returns the first result. */
+    public CompletionStage<SchedulerReply.Stored> store(
+            TopicMetadata topic, UUID requestKey, List<Submission> messages, Optional<IndexEntry.Half> half, long timeoutMillis) {
+        long deadlineMillis = gateway.nowMillis() + timeoutMillis;
+        List<StoredRecord> records = messages.stream().map(Submission::record).toList();
+        // The records stay in memory until the coordinator has responded.
+        Runnable release = gateway.hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
+        return CompletableFuture.completedFuture(timeoutMillis)
+                .thenCompose(this::ensureTopics)
+                .thenCompose(index -> {
+                    int partition = CoordinatorClient.partitionOf(topic.name(), index);
+                    refreshLoads(index);
+                    return payloads.append(partition, topic.id(), records, deadlineMillis)
+                            .thenApply(offsets -> new SchedulerCommand.Store(topic.id(), requestKey, located(messages, offsets), half, loadExcept(partition)))
+                            .thenCompose(command -> send(index, topic, command, 0, deadlineMillis));
+                })
+                .thenApply(SchedulerReply.Stored.class::cast)
+                .whenComplete((stored, thrown) -> release.run());
+    }
+
+    /** Sends a command that returns entries. There are none if the cluster has never stored a message. */
+    public CompletionStage<SchedulerReply.Found> find(TopicMetadata topic, SchedulerCommand command, long timeoutMillis) {
+        return coordinators.topic()
+                .map(index -> send(index, topic, command, 0, gateway.nowMillis() + timeoutMillis).thenApply(SchedulerReply.Found.class::cast))
+                .orElseGet(() -> CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0)));
+    }
+
+    /** Completes when the producer group has checks, or when the wait ends. */
+    public CompletionStage<?> awaitChecks(TopicMetadata topic, String group, long waitMillis, long timeoutMillis) {
+        long deadlineMillis = gateway.nowMillis() + timeoutMillis;
+        SchedulerCommand command = new SchedulerCommand.AwaitChecks(topic.id(), group, UUID.randomUUID());
+        return ensureTopics(timeoutMillis).thenCompose(index -> send(index, topic, command, waitMillis, deadlineMillis));
+    }
+
+    /** Returns the payloads of entries by message id. Omits those that were deleted meanwhile. */
+    public CompletionStage<Map<Long, StoredRecord>> read(TopicMetadata topic, List<IndexEntry> entries) {
+        return entries.isEmpty()
+                ? CompletableFuture.completedFuture(Map.of())
+                : payloads.read(CoordinatorClient.partitionOf(topic.name(), coordinators.topic().orElseThrow()), entries);
+    }
+
+    private CompletionStage<TopicMetadata> ensureTopics(long timeoutMillis) {
+        return payloadTopic.ensureTopic(timeoutMillis).thenCompose(created -> coordinators.ensureTopic(timeoutMillis));
+    }
+
+    private CompletionStage<SchedulerReply> send(
+            TopicMetadata index, TopicMetadata topic, SchedulerCommand command, long waitMillis, long deadlineMillis) {
+        boolean writes = command instanceof SchedulerCommand.Store
+                || command instanceof SchedulerCommand.Cancel
+                || command instanceof SchedulerCommand.Commit;
+        CommandKind kind = writes ? CommandKind.IDEMPOTENT_WRITE : CommandKind.READ;
+        return coordinators.send(index, CoordinatorClient.partitionOf(topic.name(), index), command, kind, waitMillis, deadlineMillis)
+                .thenApply(reply -> {
+                    if (reply instanceof SchedulerReply.Rejected rejected) {
+                        throw rejected.error().asException();
+                    }
+                    return reply;
+                });
+    }
+
+    private static List<SchedulerCommand.NewMessage> located(List<Submission> messages, List<Long> offsets) {
+        List<SchedulerCommand.NewMessage> located = new ArrayList<>();
+        for (Submission it : messages) {
+            located.add(new SchedulerCommand.NewMessage(it.partition(), it.relative(), it.millis(), offsets.get(located.size()), it.sizeBytes()));
+        }
+        return located;
+    }
+
+    /** Updates the loads in the background. An unreachable coordinator keeps its last value. */
+    private void refreshLoads(TopicMetadata index) {
+        long dueMillis = refreshAtMillis.get();
+        long nextMillis = gateway.nowMillis() + LOAD_REFRESH_MILLIS;
+        if (gateway.nowMillis() >= dueMillis && refreshAtMillis.compareAndSet(dueMillis, nextMillis)) {
+            IntStream.range(0, index.partitionCount()).forEach(partition -> coordinators
+                    .send(index, partition, new SchedulerCommand.GetLoad(), CommandKind.READ, 0, nextMillis)
+                    .thenAccept(reply -> loads.put(partition, ((SchedulerReply.Load) reply).weight())));
+        }
+    }
+
+    private long loadExcept(int partition) {
+        return loads.entrySet().stream().filter(load -> load.getKey() != partition).mapToLong(Map.Entry::getValue).sum();
+    }
+}

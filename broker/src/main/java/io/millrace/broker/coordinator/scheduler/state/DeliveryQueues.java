@@ -1,0 +1,101 @@
+package io.millrace.broker.coordinator.scheduler.state;
+
+import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+
+/**
+ * The messages that wait to be written, in one queue per target partition and one per dead-letter topic. A queue has
+ * at most one unfinished write. A failed attempt frees its slot, so an unavailable partition does not stop the others.
+ * Times are cluster times. Not thread-safe.
+ */
+final class DeliveryQueues {
+    private static final int ATTEMPTS_MAX = 32;
+    private static final long ATTEMPT_BYTES_MAX = 2 << 20;
+    private static final int DEAD_LETTERS = -1;
+
+    private static final class TargetQueue {
+        final PartitionKey target;
+        final NavigableSet<IndexEntry> waiting = new TreeSet<>(IndexEntry.BY_TIME);
+        final NavigableSet<IndexEntry> writing = new TreeSet<>(IndexEntry.BY_TIME);
+        boolean inFlight;
+        long retryMillis;
+        long readyMillis;
+
+        TargetQueue(PartitionKey target) {
+            this.target = target;
+        }
+
+        NavigableSet<IndexEntry> setOf(IndexEntry entry) {
+            return entry.isInWrite() ? writing : waiting;
+        }
+    }
+
+    private final Map<PartitionKey, TargetQueue> queues = new HashMap<>();
+    private final NavigableSet<TargetQueue> idle = new TreeSet<>(
+            Comparator.<TargetQueue>comparingLong(queue -> queue.readyMillis).thenComparing(queue -> queue.target));
+    private final Map<Long, List<IndexEntry>> attempts = new HashMap<>();
+    private long attemptBytes;
+
+    void add(IndexEntry entry) {
+        update(entry, queue -> queue.setOf(entry).add(entry));
+    }
+
+    void remove(IndexEntry entry) {
+        update(entry, queue -> queue.setOf(entry).remove(entry));
+    }
+
+    /** Returns when the next attempt can start, or {@code Long.MAX_VALUE}. */
+    long nextMillis() {
+        boolean full = attempts.size() >= ATTEMPTS_MAX || attemptBytes >= ATTEMPT_BYTES_MAX;
+        return full || idle.isEmpty() ? Long.MAX_VALUE : idle.first().readyMillis;
+    }
+
+    /** Returns an unfinished write, or else the messages for a new one. {@link #nextMillis} must have passed. */
+    List<IndexEntry> nextBatch(long clusterMillis) {
+        TargetQueue queue = idle.first();
+        int countMax = queue.target.partition() == DEAD_LETTERS ? Batches.DEAD_LETTERS_MAX : Batches.MESSAGES_MAX;
+        return queue.writing.isEmpty()
+                ? Batches.prefix(queue.waiting, countMax, entry -> entry.dueMillis() <= clusterMillis)
+                : List.copyOf(queue.writing);
+    }
+
+    void startAttempt(SchedulerEffect.Write write) {
+        attempts.put(write.number(), write.entries());
+        attemptBytes += Batches.sizeBytes(write.entries());
+        update(write.entries().get(0), queue -> queue.inFlight = true);
+    }
+
+    /** Returns the messages of the write, except deleted ones. Unless they are removed, the write is retried. */
+    List<IndexEntry> endAttempt(long number, long retryMillis) {
+        List<IndexEntry> entries = Objects.requireNonNull(attempts.remove(number));
+        attemptBytes -= Batches.sizeBytes(entries);
+        List<IndexEntry> remaining = new ArrayList<>();
+        update(entries.get(0), queue -> {
+            queue.inFlight = false;
+            queue.retryMillis = retryMillis;
+            remaining.addAll(queue.writing);
+        });
+        return remaining;
+    }
+
+    private void update(IndexEntry entry, Consumer<TargetQueue> change) {
+        int partition = entry.status().needsDeadLetter() ? DEAD_LETTERS : entry.partition();
+        TargetQueue queue = queues.computeIfAbsent(new PartitionKey(entry.topicId(), partition), TargetQueue::new);
+        idle.remove(queue);
+        change.accept(queue);
+        if (queue.waiting.isEmpty() && queue.writing.isEmpty()) {
+            queues.remove(queue.target);
+        } else if (!queue.inFlight) {
+            queue.readyMillis = queue.writing.isEmpty() ? queue.waiting.first().dueMillis() : queue.retryMillis;
+            idle.add(queue);
+        }
+    }
+}

@@ -1,0 +1,45 @@
+package io.millrace.broker.coordinator.scheduler.state;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/** A command for the scheduler. The names of the records and their components are a format between brokers. */
+public sealed interface SchedulerCommand {
+    /** @param millis a delay if {@code relative}, and otherwise a time since the epoch */
+    record NewMessage(int partition, boolean relative, long millis, long payloadOffset, int sizeBytes) {}
+
+    /**
+     * Adds messages whose payloads are committed.
+     *
+     * @param loadElsewhere the recent {@link SchedulerReply.Load} of all other coordinators together
+     */
+    record Store(long topicId, UUID requestKey, List<NewMessage> messages, Optional<IndexEntry.Half> half, long loadElsewhere)
+            implements SchedulerCommand {}
+
+    record Cancel(long topicId, long id) implements SchedulerCommand {}
+
+    record Commit(long topicId, long id) implements SchedulerCommand {}
+
+    record Describe(long topicId, long id) implements SchedulerCommand {}
+
+    record ListMessages(long topicId, long afterId, int limit) implements SchedulerCommand {}
+
+    /** Waits until the group has checks. It takes none, because the caller may be gone by then. */
+    record AwaitChecks(long topicId, String producerGroup, UUID waitKey) implements SchedulerCommand {}
+
+    record TakeChecks(long topicId, String producerGroup) implements SchedulerCommand {}
+
+    record GetLoad() implements SchedulerCommand {}
+
+    /** The result of a write. The messages whose ids are in neither set were written. */
+    record Written(long number, Set<Long> rejected, Set<Long> missing) implements SchedulerCommand {}
+
+    /** The result of a write whose outcome is unknown. */
+    record WriteFailed(long number) implements SchedulerCommand {}
+
+    /** @param offsets the new payload offsets by message id, without the payloads that are missing */
+    record Copied(List<IndexEntry> entries, Map<Long, Long> offsets) implements SchedulerCommand {}
+}
