@@ -21,8 +21,12 @@ import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.runtime.CoordinatorManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
+import io.millrace.broker.coordinator.scheduler.SchedulerCoordinator;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerClock;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinator;
 import io.millrace.broker.coordinator.transaction.state.TransactionStateMachine;
+import io.millrace.broker.observability.metrics.SchedulerMeters;
 import io.millrace.broker.observability.metrics.TransactionMeters;
 import io.millrace.broker.replicas.LocalReplicaHost;
 import io.millrace.broker.replicas.ReplicaManager;
@@ -74,6 +78,7 @@ final class CoreServices {
     private final GroupStateMachine.Limits groupLimits;
     private final TransactionCoordinator transactions;
     private final LocalReplicaHost replicas;
+    private final SchedulerCoordinator scheduler;
     private final ActorRef<ControllerCommand> controller;
 
     /** @param onMemberUp called from another actor for each cluster member that is up */
@@ -88,6 +93,7 @@ final class CoreServices {
                 LeaderDirectory.create(settings.brokerId(), resources::clusterId, shared.leaders()),
                 "leader-directory");
         context.spawn(BrokerReachability.create(leaderDirectory, brokerWatch, onMemberUp), "broker-reachability");
+        this.scheduler = newScheduler();
         this.groupLimits = new GroupStateMachine.Limits(
                 GROUPS_MAX,
                 GROUP_MEMBERS_MAX,
@@ -118,6 +124,10 @@ final class CoreServices {
 
     LedPartitions ledPartitions() {
         return ledPartitions;
+    }
+
+    SchedulerCoordinator scheduler() {
+        return scheduler;
     }
 
     LocalReplicaHost replicas() {
@@ -181,7 +191,7 @@ final class CoreServices {
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(
-                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions), coordinatorSettings),
+                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions, scheduler), coordinatorSettings),
                 "coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
             coordinators.tell(new CoordinatorManager.Observed(observed));
@@ -218,6 +228,29 @@ final class CoreServices {
                     "scrubber",
                     logDispatcher());
         }
+    }
+
+    private SchedulerCoordinator newScheduler() {
+        SchedulerClock clock = new SchedulerClock() {
+            @Override
+            public long lowerMillis() {
+                return shared.clocks().retentionMillis(brokers());
+            }
+
+            @Override
+            public long upperMillis() {
+                return shared.clocks().upperMedianMillis(brokers());
+            }
+
+            private int brokers() {
+                return shared.metadata().current().knownBrokers().size();
+            }
+        };
+        SchedulerMeters meters = resources.metrics().scheduler();
+        SchedulerCoordinator coordinator = new SchedulerCoordinator(
+                SchedulerStateMachine.Limits.withPendingMax(settings.scheduledMessagesMax()), clock, meters);
+        meters.registerPending(coordinator::pending);
+        return coordinator;
     }
 
     private ReplicaContext replicaContext() {

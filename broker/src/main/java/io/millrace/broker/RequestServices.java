@@ -16,6 +16,9 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.GroupLagCache;
+import io.millrace.broker.coordinator.scheduler.PayloadStore;
+import io.millrace.broker.coordinator.scheduler.SchedulerClient;
+import io.millrace.broker.coordinator.scheduler.SchedulerEffects;
 import io.millrace.broker.coordinator.transaction.MarkerWriter;
 import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
@@ -103,6 +106,8 @@ final class RequestServices {
                 shared.clocks()::latestMillis);
         PartitionReader reader = new PartitionReader(topics::metadata, gateway);
         startOrphanCheck(gateway, transactions, groups);
+        PayloadStore payloads = new PayloadStore(topics::metadata, gateway, reader);
+        core.scheduler().connect(new SchedulerEffects(topics::metadata, payloads, producer, topicChanges));
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
@@ -119,6 +124,7 @@ final class RequestServices {
                 topicChanges,
                 new LeaderTransferClient(system, core.controller()),
                 producerIds,
+                new SchedulerClient(topics::metadata, gateway, topicChanges, payloads),
                 groups,
                 transactions,
                 inspection,

@@ -62,6 +62,13 @@ class AuthorizationTest {
      */
     private static final Map<String, String> BODIES = Map.ofEntries(
             entry("Produce", PRODUCE),
+            entry("ScheduleMessages", "{'topic':'$T','messages':[{'record':{},'delayMillis':3600000}]}"),
+            entry("PrepareMessage", "{'topic':'$T','producerGroup':'$G','record':{},'checkIntervalMillis':3600000}"),
+            entry("PollMessageChecks", "{'topic':'$T','producerGroup':'$G'}"),
+            entry("ListScheduledMessages", "{'topic':'$T'}"),
+            entry("CommitMessage", "{'id':'public:1'}"),
+            entry("CancelScheduledMessage", "{'id':'public:1'}"),
+            entry("DescribeScheduledMessage", "{'id':'public:1'}"),
             entry("ProduceStream", "{'request':" + PRODUCE + "}"),
             entry("Fetch", "{'topic':'$T'}"),
             entry("FetchStream", "{'request':{'topic':'$T'}}"),
@@ -138,6 +145,8 @@ class AuthorizationTest {
             prepare("Produce", PRODUCE.replace("$T", name));
             prepare("CommitOffsets", COMMIT.replace("$G", "mixed").replace("$T", name));
         }
+        prepare("PrepareMessage", body("PrepareMessage").replace("$T", "public").replace("$G", "producers"));
+        prepare("CancelScheduledMessage", body("CancelScheduledMessage"));
     }
 
     @AfterAll
@@ -183,6 +192,7 @@ class AuthorizationTest {
         String rpc = name.contains(" /") && !row.rpcs().isEmpty() ? row.rpcs().get(0) : name.replace("native ", "");
         prepareFor(rpc, row);
         String request = name.replace("{topic}", topic)
+                .replace("{message}", "public:1")
                 .replace("{group}", group)
                 .replace("{id}", group)
                 .replace("{partition}", "0");
@@ -275,6 +285,15 @@ class AuthorizationTest {
 
     private String inTransaction(String body) {
         return fill(IN_TRANSACTION + body.substring(1));
+    }
+
+    @Test
+    void recordOfAScheduledMessageNeedsTheRightToRead() throws Exception {
+        String request = "{'id':'public:1','includeRecord':true}";
+        grant(allow(WRITE, Resource.topic(topic)));
+        assertThat(reason(alice.send("DescribeScheduledMessage", request))).isEqualTo(DENIED);
+        grant(allow(Operation.READ, Resource.topic(topic)));
+        assertThat(reason(alice.send("DescribeScheduledMessage", request))).isEmpty();
     }
 
     @Test

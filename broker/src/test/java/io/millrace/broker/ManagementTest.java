@@ -9,8 +9,11 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.broker.listener.http.RegisteredEndpoints;
 import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
+import io.millrace.protocol.v1.DelayedMessage;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.protocol.v1.ScheduleMessagesRequest;
+import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -43,6 +46,8 @@ class ManagementTest extends SingleBrokerTestBase {
         openApi = new OpenApi(broker.http("/api/v1/openapi.yaml").body());
         topic = newTopic(1);
         messages.produce(records(topic, 0, value("x"), value("y")));
+        SchedulerServiceGrpc.newBlockingStub(broker.channel()).scheduleMessages(ScheduleMessagesRequest.newBuilder()
+                .setTopic(topic).addMessages(DelayedMessage.newBuilder().setRecord(value("z")).setDelayMillis(3_600_000)).build());
         commit("readers", topic, 1);
         openTransaction("writer");
         awaitHealthy(); // the new internal topics are still electing leaders
@@ -112,7 +117,7 @@ class ManagementTest extends SingleBrokerTestBase {
     @Test
     void everyGetEndpointMatchesSpecification() throws Exception {
         Map<String, String> examples =
-                Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers", "{id}", "writer");
+                Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers", "{id}", "writer", "{message}", topic + ":1");
         List<String> pages = openApi.operations().stream()
                 .filter(operation -> operation.startsWith("GET "))
                 .toList();

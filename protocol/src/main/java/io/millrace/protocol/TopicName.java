@@ -27,6 +27,12 @@ public final class TopicName {
     /** The internal topic that stores the state of transactional ids. */
     public static final String TRANSACTIONS = "__transactions";
 
+    /** The internal topic that stores the index of delayed messages and half messages. */
+    public static final String SCHEDULER = "__scheduler";
+
+    /** The internal topic that stores the payloads of delayed messages and half messages. */
+    public static final String SCHEDULER_PAYLOADS = "__scheduler_payloads";
+
     private TopicName() {}
 
     /**

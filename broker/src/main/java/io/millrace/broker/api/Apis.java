@@ -24,6 +24,8 @@ import io.millrace.broker.api.produce.ProduceValidator;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.api.scheduler.ScheduleValidator;
+import io.millrace.broker.api.scheduler.SchedulerApi;
 import io.millrace.broker.api.security.SecurityApi;
 import io.millrace.broker.api.transaction.TransactionApi;
 import io.millrace.broker.cluster.controller.ControllerClient;
@@ -32,6 +34,7 @@ import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
+import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
@@ -60,6 +63,7 @@ public record Apis(
         FetchApi fetch,
         LeaderReadApi leaderReads,
         MetadataApi metadata,
+        SchedulerApi scheduler,
         GroupApi groups,
         ConsumerGroupApi consumerGroups,
         ClassicGroupApi classicGroups,
@@ -98,6 +102,7 @@ public record Apis(
             ControllerClient controllerClient,
             LeaderTransferClient leaderTransfers,
             ProducerIdManager producerIds,
+            SchedulerClient schedulers,
             GroupCoordinatorClient groups,
             TransactionCoordinatorClient transactions,
             InspectionService inspection,
@@ -216,6 +221,9 @@ public record Apis(
                         settings.partition().fetchBytesMax(),
                         executor),
                 new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
+                new SchedulerApi(access, backend.quotas().produce(), backend.topics(),
+                        new ScheduleValidator(backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax()),
+                        backend.schedulers(), timeouts),
                 groups,
                 new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
                 new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),

@@ -72,6 +72,7 @@ public record BrokerSettings(
         KafkaConsumers kafkaConsumers,
         Duration groupInitialRebalanceDelay,
         Transactions transactions,
+        int scheduledMessagesMax,
         LeaderBalance leaderBalance,
         boolean followerRead,
         int metricsTopicsMax,

@@ -388,7 +388,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         if (current != null) {
             current.effects().start(effect -> getContext()
                     .pipeToSelf(
-                            type.perform(effect),
+                            type.perform(effect, replica.partition()),
                             (result, thrown) -> new EffectEnded(() -> onEffectEnded(current, effect, result, thrown))));
         }
     }

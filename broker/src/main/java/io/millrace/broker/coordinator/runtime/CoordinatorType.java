@@ -35,6 +35,11 @@ public interface CoordinatorType<C, R, P> {
         throw new IllegalStateException("the coordinator of " + topic() + " has no effects, but got " + effect);
     }
 
+    /** Like {@link #perform(Effect)}, for effects that depend on the coordinator's partition. */
+    default CompletionStage<Optional<C>> perform(Effect effect, int partition) {
+        return perform(effect);
+    }
+
     /** Called when the runtime discards a state machine that {@link Loader#finish} has returned. */
     default void onUnloaded(CoordinatorStateMachine<C, R, P> machine) {}
 }

@@ -23,6 +23,8 @@ import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.SchedulerService;
+import io.millrace.protocol.v1.SchedulerServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.TransactionService;
@@ -77,6 +79,7 @@ public final class GrpcServer implements ClientProtocol {
                         MessageService.name,
                         ClusterService.name,
                         AdminService.name,
+                        SchedulerService.name,
                         GroupService.name,
                         TransactionService.name,
                         SecurityService.name));
@@ -96,6 +99,10 @@ public final class GrpcServer implements ClientProtocol {
                 GroupServicePowerApiHandlerFactory.create(
                         new GroupGrpcService(apis.groups(), consume, accounts), errors, system)));
         methods.addAll(methodsOf(
+                SchedulerService.description,
+                SchedulerServicePowerApiHandlerFactory.create(
+                        new SchedulerGrpcService(apis.scheduler(), accounts), errors, system)));
+        methods.addAll(methodsOf(
                 TransactionService.description,
                 TransactionServicePowerApiHandlerFactory.create(
                         new TransactionGrpcService(apis.transactions()), errors, system)));
@@ -109,6 +116,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(MessageService.description),
                         descriptorOf(ClusterService.description),
                         descriptorOf(AdminService.description),
+                        descriptorOf(SchedulerService.description),
                         descriptorOf(GroupService.description),
                         descriptorOf(TransactionService.description),
                         descriptorOf(SecurityService.description),

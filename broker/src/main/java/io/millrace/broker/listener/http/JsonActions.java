@@ -14,6 +14,7 @@ import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterUserRequest;
+import io.millrace.protocol.v1.CancelScheduledMessageRequest;
 import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.CheckAclRequest;
 import io.millrace.protocol.v1.CreateAclsRequest;
@@ -103,6 +104,7 @@ final class JsonActions {
                 Operation.ALTER_CONFIGS,
                 AlterBrokerConfigRequest.getDefaultInstance(),
                 cluster::alterBrokerConfig);
+        actions.add("cancel-scheduled", CancelScheduledMessageRequest.getDefaultInstance(), apis.scheduler()::cancelScheduledMessage);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
         actions.add(

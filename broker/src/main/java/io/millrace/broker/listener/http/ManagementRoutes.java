@@ -45,6 +45,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
         return Stream.of(
                         ProbeEndpoints.endpoints(components),
+                        SchedulerEndpoints.endpoints(components.apis().scheduler()),
                         ClusterEndpoints.endpoints(components.apis().inspection()),
                         TransactionEndpoints.endpoints(components.apis().transactions()),
                         ProcessEndpoints.endpoints(components.apis()),

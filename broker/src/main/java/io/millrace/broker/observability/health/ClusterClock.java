@@ -8,6 +8,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
+import java.util.stream.LongStream;
 
 /** The cluster's time, estimated from this broker's clock and readings of the other brokers' clocks. Thread-safe. */
 public final class ClusterClock {
@@ -96,6 +97,21 @@ public final class ClusterClock {
      */
     public long latestMillis() {
         return Math.max(wallMillis(), agreedMillis());
+    }
+
+    /**
+     * Returns the median of all clocks, or the later of the two in the middle. One slow clock cannot make it too early.
+     * Like {@link #retentionMillis}, it is 0 while no other broker of a larger cluster responds.
+     */
+    public long upperMedianMillis(int brokers) {
+        Collection<Reading> others = snapshot.others().values();
+        if (others.isEmpty()) {
+            return brokers > 1 ? 0 : wallMillis();
+        }
+        long monotonic = monotonicMillis();
+        long localOffset = wallMillis() - monotonic;
+        long[] offsets = LongStream.concat(LongStream.of(localOffset), others.stream().mapToLong(it -> it.closestTo(localOffset))).sorted().toArray();
+        return monotonic + offsets[offsets.length / 2];
     }
 
     /**

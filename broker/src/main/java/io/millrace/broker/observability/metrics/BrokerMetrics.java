@@ -61,6 +61,10 @@ public final class BrokerMetrics implements AutoCloseable {
         return replicas;
     }
 
+    public SchedulerMeters scheduler() {
+        return new SchedulerMeters(registry);
+    }
+
     public TransactionMeters transactions() {
         return new TransactionMeters(registry);
     }

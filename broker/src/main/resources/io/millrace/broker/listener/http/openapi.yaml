@@ -206,6 +206,28 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
         "404": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Error"}
+  /api/v1/topics/{topic}/scheduled:
+    get:
+      tags: [cluster]
+      operationId: listScheduledMessages
+      summary: List a topic's delayed and half messages (SchedulerService.ListScheduledMessages)
+      parameters: [{name: topic, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: The first 100 unfinished messages, and the total number
+          content: {application/json: {schema: {$ref: "#/components/schemas/ScheduledMessages"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/scheduled/{message}:
+    get:
+      tags: [cluster]
+      operationId: describeScheduledMessage
+      summary: Get a delayed or half message by its id (SchedulerService.DescribeScheduledMessage)
+      parameters: [{name: message, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: The message, without its record
+          content: {application/json: {schema: {$ref: "#/components/schemas/ScheduledMessage"}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/transactions:
     get:
       tags: [cluster]
@@ -738,6 +760,27 @@ paths:
             example: {group: billing}
       responses:
         "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/cancel-scheduled:
+    post:
+      tags: [changes]
+      operationId: cancelScheduledMessage
+      summary: Cancel a delayed or half message (SchedulerService.CancelScheduledMessage)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id]
+              additionalProperties: false
+              properties:
+                id: {type: string}
+            example: {id: "orders:17"}
+      responses:
+        "200":
+          description: The message. Any state other than SCHEDULED_STATE_CANCELLED means that it was too late.
+          content: {application/json: {schema: {$ref: "#/components/schemas/ScheduledMessage"}}}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/abort-transaction:
     post:
@@ -1697,6 +1740,35 @@ components:
           enum: ["OFF", ERROR, WARN, INFO, DEBUG, TRACE, INHERIT]
           description: INHERIT uses the level of the parent logger
       example: {logger: io.millrace.partition, level: DEBUG}
+    ScheduledMessage:
+      type: object
+      required: [id, topic, partition, state, deliverAtMillis, producerGroup, checks, sizeBytes]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        topic: {type: string}
+        partition: {type: integer}
+        state:
+          enum:
+            - SCHEDULED_STATE_PENDING
+            - SCHEDULED_STATE_PREPARED
+            - SCHEDULED_STATE_DELIVERING
+            - SCHEDULED_STATE_DELIVERED
+            - SCHEDULED_STATE_CANCELLED
+            - SCHEDULED_STATE_DEAD_LETTER
+            - SCHEDULED_STATE_LOST
+        deliverAtMillis: {type: integer, description: The time of the delivery or of the next check}
+        producerGroup: {type: string, description: Empty for a delayed message}
+        checks: {type: integer}
+        sizeBytes: {type: integer}
+    ScheduledMessages:
+      type: object
+      required: [messages, nextPageToken, total]
+      additionalProperties: false
+      properties:
+        messages: {type: array, items: {$ref: "#/components/schemas/ScheduledMessage"}}
+        nextPageToken: {type: string, description: Continues the listing in the gRPC API}
+        total: {type: integer}
     Transaction:
       type: object
       required:

@@ -35,6 +35,7 @@ class GroupJsonTest {
             """
             coordinator-unavailable fenced-member-epoch group-full group-not-empty instance-id-in-use invalid-request
             internal-server-error partition-not-owned too-many-groups unknown-group unknown-member unknown-topic
+            unknown-scheduled-message too-many-scheduled-messages
             invalid-transaction-state transaction-limit-reached unstable-offsets
             """;
 

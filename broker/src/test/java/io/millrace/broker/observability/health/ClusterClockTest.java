@@ -25,6 +25,20 @@ class ClusterClockTest {
     }
 
     @Test
+    void oneWrongClockNeverMakesTheUpperMedianEarly() {
+        assertThat(clocks.upperMedianMillis(1)).isEqualTo(NOW);
+        assertThat(clocks.upperMedianMillis(3)).isZero();
+        receiveReadings(0, NOW - YEAR);
+        assertThat(clocks.upperMedianMillis(3)).isEqualTo(NOW);
+        wall = NOW - YEAR;
+        receiveReadings(0, NOW);
+        assertThat(clocks.upperMedianMillis(3)).isEqualTo(NOW - 1);
+        wall = NOW + YEAR;
+        receiveReadings(0, NOW, NOW);
+        assertThat(clocks.upperMedianMillis(3)).isEqualTo(NOW + 1);
+    }
+
+    @Test
     void slowResponseGivesWiderBounds() {
         receiveReadings(500, NOW - 600, NOW - 400, NOW + 600);
         assertThat(clocks.differences().values())
