@@ -247,8 +247,11 @@ final class CoreServices {
             }
         };
         SchedulerMeters meters = resources.metrics().scheduler();
+        // Disk space is freed in whole segments, so copying payloads for less garbage would gain nothing.
+        SchedulerStateMachine.Limits limits = new SchedulerStateMachine.Limits(settings.scheduling().pendingMax(), settings.scheduling().cleanupInterval().toMillis(),
+                Math.min(LocalReplicaHost.PAYLOAD_SEGMENT_BYTES, settings.log().segmentBytes()));
         SchedulerCoordinator coordinator = new SchedulerCoordinator(
-                SchedulerStateMachine.Limits.withPendingMax(settings.scheduledMessagesMax()), clock, meters);
+                limits, clock, meters);
         meters.registerPending(coordinator::pending);
         return coordinator;
     }

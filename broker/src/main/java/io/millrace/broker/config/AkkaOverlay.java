@@ -68,7 +68,7 @@ final class AkkaOverlay {
                 s.kafkaConsumers(),
                 s.groupInitialRebalanceDelay(),
                 s.transactions(),
-                s.scheduledMessagesMax(),
+                s.scheduling(),
                 s.leaderBalance(),
                 s.followerRead(),
                 s.metricsTopicsMax(),

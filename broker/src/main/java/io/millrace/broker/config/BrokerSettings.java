@@ -72,7 +72,7 @@ public record BrokerSettings(
         KafkaConsumers kafkaConsumers,
         Duration groupInitialRebalanceDelay,
         Transactions transactions,
-        int scheduledMessagesMax,
+        Scheduling scheduling,
         LeaderBalance leaderBalance,
         boolean followerRead,
         int metricsTopicsMax,
@@ -118,6 +118,9 @@ public record BrokerSettings(
      * @param orphanCheckInterval how often the broker looks for transactions that no coordinator knows
      */
     public record Transactions(Duration maxTimeout, Duration idExpiration, Duration orphanCheckInterval) {}
+
+    /** The settings under {@code millrace.scheduler}. */
+    public record Scheduling(int pendingMax, Duration cleanupInterval) {}
 
     /** The format of log lines. */
     public enum LogFormat {

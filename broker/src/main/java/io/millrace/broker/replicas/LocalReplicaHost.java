@@ -49,7 +49,8 @@ import org.jspecify.annotations.Nullable;
 public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas {
     public static final long GROUPS_SEGMENT_BYTES = 4 << 20;
 
-    private static final long PAYLOAD_SEGMENT_BYTES = 64 << 20;
+    /** The largest segment of the scheduler's payloads, which are not replayed. */
+    public static final long PAYLOAD_SEGMENT_BYTES = 64 << 20;
     private static final int METADATA_PROPOSALS_MAX = 1_000;
     /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
     private static final int METADATA_SEGMENTS = 4;

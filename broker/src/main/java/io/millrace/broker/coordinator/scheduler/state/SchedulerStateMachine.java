@@ -47,11 +47,7 @@ public final class SchedulerStateMachine
      * @param pendingMax the number of unfinished messages in the cluster
      * @param garbageBytesMin the size of unused payloads below which no payload is copied
      */
-    public record Limits(long pendingMax, long cleanIntervalMillis, long garbageBytesMin) {
-        public static Limits withPendingMax(long pendingMax) {
-            return new Limits(pendingMax, 30_000, 64 << 20);
-        }
-    }
+    public record Limits(long pendingMax, long cleanIntervalMillis, long garbageBytesMin) {}
 
     private final SchedulerTable table;
     private final Limits limits;
