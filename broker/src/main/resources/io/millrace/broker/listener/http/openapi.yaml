@@ -1760,6 +1760,7 @@ components:
         deliverAtMillis: {type: integer, description: The time of the delivery or of the next check}
         producerGroup: {type: string, description: Empty for a delayed message}
         checks: {type: integer}
+        record: {type: "null", description: Only the gRPC API returns records}
         sizeBytes: {type: integer}
     ScheduledMessages:
       type: object

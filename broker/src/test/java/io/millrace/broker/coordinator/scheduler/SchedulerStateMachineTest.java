@@ -25,7 +25,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class SchedulerStateMachineTest implements SchedulerClock {
-    private static final long TOPIC = 7;
+    private static final long TOPIC = 1;
     private static final Optional<IndexEntry.Half> HALF = Optional.of(new IndexEntry.Half("g", 100, 0));
 
     private final SchedulerStateMachine machine = new SchedulerStateMachine(
@@ -94,9 +94,9 @@ class SchedulerStateMachineTest implements SchedulerClock {
     void messagesAreDeletedWithTheirTopicButNotByStaleMetadata() {
         store(0, 0);
         store(0, 100);
-        machine.metadataChanged(ClusterMetadata.EMPTY.skip(TOPIC - 1), now);
+        machine.metadataChanged(ClusterMetadata.EMPTY, now);
         assertThat(machine.pending()).isEqualTo(2);
-        assertThat(machine.metadataChanged(ClusterMetadata.EMPTY.skip(TOPIC + 1), now).effects())
+        assertThat(machine.metadataChanged(ClusterMetadata.EMPTY.skip(TOPIC), now).effects())
                 .contains(new SchedulerEffect.ReportDeleted(TOPIC, 2));
         handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(), Set.of()));
         assertThat(store(0, 0)).isInstanceOf(SchedulerReply.Rejected.class);
