@@ -18,6 +18,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinator;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.GroupStateMachine;
+import io.millrace.broker.coordinator.route.RouteCoordinator;
 import io.millrace.broker.coordinator.runtime.CoordinatorManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
@@ -79,6 +80,7 @@ final class CoreServices {
     private final TransactionCoordinator transactions;
     private final LocalReplicaHost replicas;
     private final SchedulerCoordinator scheduler;
+    private final RouteCoordinator routes = new RouteCoordinator();
     private final ActorRef<ControllerCommand> controller;
 
     /** @param onMemberUp called from another actor for each cluster member that is up */
@@ -120,6 +122,10 @@ final class CoreServices {
 
     TransactionCoordinator transactions() {
         return transactions;
+    }
+
+    RouteCoordinator routes() {
+        return routes;
     }
 
     LedPartitions ledPartitions() {
@@ -191,7 +197,7 @@ final class CoreServices {
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(
-                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions, scheduler), coordinatorSettings),
+                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions, scheduler, routes), coordinatorSettings),
                 "coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
             coordinators.tell(new CoordinatorManager.Observed(observed));

@@ -9,6 +9,7 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
@@ -19,6 +20,7 @@ import io.millrace.broker.coordinator.group.GroupLagCache;
 import io.millrace.broker.coordinator.scheduler.PayloadStore;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.scheduler.SchedulerEffects;
+import io.millrace.broker.coordinator.route.RouteWorker;
 import io.millrace.broker.coordinator.transaction.MarkerWriter;
 import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
@@ -105,6 +107,8 @@ final class RequestServices {
                 settings.requestBytesMax(),
                 shared.clocks()::latestMillis);
         PartitionReader reader = new PartitionReader(topics::metadata, gateway);
+        core.routes().connect(new RouteWorker(reader, producer, error -> ErrorDescriptions.describe(error).message()));
+        resources.metrics().registerRoutes(core.routes());
         startOrphanCheck(gateway, transactions, groups);
         PayloadStore payloads = new PayloadStore(topics::metadata, gateway, reader);
         core.scheduler().connect(new SchedulerEffects(topics::metadata, payloads, producer, topicChanges));

@@ -133,7 +133,7 @@ final class ControllerDecisions {
             Supplier<ReplicaWeights> weights) {
         // Only brokers request the internal topics. The API layer rejects such requests from users.
         Optional<String> problem =
-                request.name().equals(TopicName.GROUPS) || request.name().equals(TopicName.TRANSACTIONS) || request.name().equals(TopicName.SCHEDULER) || request.name().equals(TopicName.SCHEDULER_PAYLOADS)
+                request.name().equals(TopicName.GROUPS) || request.name().equals(TopicName.ROUTES) || request.name().equals(TopicName.TRANSACTIONS) || request.name().equals(TopicName.SCHEDULER) || request.name().equals(TopicName.SCHEDULER_PAYLOADS)
                         ? Optional.empty()
                         : TopicName.validationErrorForCreate(request.name());
         if (problem.isPresent()) {

@@ -18,6 +18,9 @@ public final class TopicName {
     /** The prefix reserved for internal topics. */
     public static final String INTERNAL_PREFIX = "__";
 
+    /** The internal topic that stores routes and their progress. */
+    public static final String ROUTES = "__routes";
+
     /** The internal topic that stores consumer group state. */
     public static final String GROUPS = "__groups";
 

@@ -26,6 +26,7 @@ import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.api.scheduler.ScheduleValidator;
 import io.millrace.broker.api.scheduler.SchedulerApi;
+import io.millrace.broker.api.route.RouteApi;
 import io.millrace.broker.api.security.SecurityApi;
 import io.millrace.broker.api.transaction.TransactionApi;
 import io.millrace.broker.cluster.controller.ControllerClient;
@@ -35,6 +36,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
+import io.millrace.broker.coordinator.route.RouteCoordinatorClient;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
@@ -74,6 +76,7 @@ public record Apis(
         ClusterAdminApi clusterAdmin,
         ClusterApi cluster,
         InspectionApi inspection,
+        RouteApi routes,
         SecurityApi security,
         Authenticator authenticator,
         AccessControl access,
@@ -235,6 +238,13 @@ public record Apis(
                 clusterAdmin,
                 cluster,
                 inspection,
+                new RouteApi(
+                        access,
+                        backend.topics(),
+                        new RouteCoordinatorClient(
+                                backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
+                        timeouts,
+                        executor),
                 security,
                 backend.authenticator(),
                 access,

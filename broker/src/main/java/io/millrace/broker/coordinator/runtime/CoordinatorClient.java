@@ -59,6 +59,11 @@ public final class CoordinatorClient<C, P> {
 
     /** Returns the internal topic, and creates it first if necessary. */
     public CompletionStage<TopicMetadata> ensureTopic(long timeoutMillis) {
+        return ensureTopic(PARTITIONS, timeoutMillis);
+    }
+
+    /** Like {@link #ensureTopic(long)}, for a topic that does not have the usual number of partitions. */
+    public CompletionStage<TopicMetadata> ensureTopic(int partitions, long timeoutMillis) {
         Optional<TopicMetadata> existing = topic();
         if (existing.isPresent()) {
             return CompletableFuture.completedFuture(existing.get());
@@ -69,7 +74,7 @@ public final class CoordinatorClient<C, P> {
         return controller
                 .create(
                         topicName,
-                        PARTITIONS,
+                        partitions,
                         replicas,
                         List.of(),
                         Map.of("retention.ms", "unlimited", "retention.bytes", "unlimited"),

@@ -25,6 +25,8 @@ import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SchedulerService;
 import io.millrace.protocol.v1.SchedulerServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.RouteService;
+import io.millrace.protocol.v1.RouteServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.TransactionService;
@@ -80,6 +82,7 @@ public final class GrpcServer implements ClientProtocol {
                         ClusterService.name,
                         AdminService.name,
                         SchedulerService.name,
+                        RouteService.name,
                         GroupService.name,
                         TransactionService.name,
                         SecurityService.name));
@@ -110,6 +113,9 @@ public final class GrpcServer implements ClientProtocol {
                 SecurityService.description,
                 SecurityServicePowerApiHandlerFactory.create(
                         new SecurityGrpcService(apis.security()), errors, system)));
+        methods.addAll(methodsOf(
+                RouteService.description,
+                RouteServicePowerApiHandlerFactory.create(new RouteGrpcService(apis.routes()), errors, system)));
         methods.addAll(health.methods(errors, system));
         methods.addAll(ReflectionGrpcService.methods(
                 List.of(
@@ -117,6 +123,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(ClusterService.description),
                         descriptorOf(AdminService.description),
                         descriptorOf(SchedulerService.description),
+                        descriptorOf(RouteService.description),
                         descriptorOf(GroupService.description),
                         descriptorOf(TransactionService.description),
                         descriptorOf(SecurityService.description),

@@ -18,6 +18,7 @@ import io.millrace.protocol.v1.CancelScheduledMessageRequest;
 import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.CheckAclRequest;
 import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.CreateRouteRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateUserRequest;
 import io.millrace.protocol.v1.DeleteAclsRequest;
@@ -31,6 +32,7 @@ import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.RouteRequest;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
@@ -105,6 +107,10 @@ final class JsonActions {
                 AlterBrokerConfigRequest.getDefaultInstance(),
                 cluster::alterBrokerConfig);
         actions.add("cancel-scheduled", CancelScheduledMessageRequest.getDefaultInstance(), apis.scheduler()::cancelScheduledMessage);
+        actions.add("create-route", CreateRouteRequest.getDefaultInstance(), apis.routes()::createRoute);
+        actions.add("pause-route", RouteRequest.getDefaultInstance(), apis.routes()::pauseRoute);
+        actions.add("resume-route", RouteRequest.getDefaultInstance(), apis.routes()::resumeRoute);
+        actions.add("delete-route", RouteRequest.getDefaultInstance(), apis.routes()::deleteRoute);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
         actions.add(

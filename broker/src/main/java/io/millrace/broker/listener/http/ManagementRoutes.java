@@ -47,6 +47,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                         ProbeEndpoints.endpoints(components),
                         SchedulerEndpoints.endpoints(components.apis().scheduler()),
                         ClusterEndpoints.endpoints(components.apis().inspection()),
+                        RouteEndpoints.endpoints(components.apis().routes()),
                         TransactionEndpoints.endpoints(components.apis().transactions()),
                         ProcessEndpoints.endpoints(components.apis()),
                         SecurityEndpoints.endpoints(components.apis().security()),

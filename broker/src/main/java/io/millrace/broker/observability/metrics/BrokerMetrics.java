@@ -13,6 +13,7 @@ import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
 import io.micrometer.core.instrument.binder.system.UptimeMetrics;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.millrace.broker.coordinator.route.RouteCoordinator;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.time.Duration;
 import java.util.Arrays;
@@ -67,6 +68,10 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public TransactionMeters transactions() {
         return new TransactionMeters(registry);
+    }
+
+    public void registerRoutes(RouteCoordinator routes) {
+        RouteMeters.register(registry, routes);
     }
 
     public TlsMeters tls() {

@@ -1,0 +1,179 @@
+package io.millrace.broker.api.route;
+
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.coordinator.route.RouteCoordinatorClient;
+import io.millrace.broker.coordinator.route.state.RouteCommand;
+import io.millrace.broker.coordinator.route.state.RouteDefinition;
+import io.millrace.broker.coordinator.route.state.RouteReply;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.filter.RecordFilter;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.net.ClientText;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.CreateRouteRequest;
+import io.millrace.protocol.v1.ListRoutesResponse;
+import io.millrace.protocol.v1.Route;
+import io.millrace.protocol.v1.RouteRequest;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * The operations of {@code routes.proto}, which lists their errors. Thread-safe.
+ *
+ * <p>A route has no ACLs of its own. A change needs the rights to copy the records by hand: READ on the source and
+ * WRITE on the target.
+ */
+public final class RouteApi {
+    private final AccessControl access;
+    private final TopicLookup topics;
+    private final RouteCoordinatorClient coordinator;
+    private final RequestTimeouts timeouts;
+    private final Executor executor;
+
+    /** @param executor compiles filters */
+    public RouteApi(
+            AccessControl access,
+            TopicLookup topics,
+            RouteCoordinatorClient coordinator,
+            RequestTimeouts timeouts,
+            Executor executor) {
+        this.access = access;
+        this.topics = topics;
+        this.coordinator = coordinator;
+        this.timeouts = timeouts;
+        this.executor = executor;
+    }
+
+    public CompletionStage<Route> createRoute(CreateRouteRequest request, RequestContext caller) {
+        Resource target = Resource.topic(request.getTargetTopic());
+        access.require(caller, Operation.READ, Resource.topic(request.getSourceTopic()));
+        access.require(caller, Operation.WRITE, target);
+        return access.audited(
+                        caller, target, "create-route",
+                        Map.of("route", request.getName(), "source", request.getSourceTopic()),
+                        () -> create(request, deadline(caller)))
+                .thenApply(RouteApi::toProto);
+    }
+
+    private CompletionStage<RouteReply.Summary> create(CreateRouteRequest request, long deadline) {
+        Optional<String> problem = TopicName.validationError(request.getName());
+        if (problem.isPresent()) {
+            throw new ApiError.InvalidRequest("name", problem.get()).asException();
+        }
+        TopicMetadata source = userTopic("source_topic", request.getSourceTopic());
+        TopicMetadata target = userTopic("target_topic", request.getTargetTopic());
+        RouteDefinition route = new RouteDefinition(
+                request.getName(), UUID.randomUUID().toString(), source.name(), source.id(), target.name(), target.id(),
+                request.getFilter());
+        return CompletableFuture.supplyAsync(() -> RecordFilter.compile(route.filter()), executor)
+                .thenCompose(valid -> coordinator.create(route, source.partitionCount(), request.getFromBeginning(), deadline));
+    }
+
+    private TopicMetadata userTopic(String field, String name) {
+        if (TopicName.isInternal(name)) {
+            throw new ApiError.InvalidRequest(field, "a route cannot use an internal topic").asException();
+        }
+        return topics.topic(name);
+    }
+
+    public CompletionStage<ListRoutesResponse> listRoutes(RequestContext caller) {
+        return coordinator.list(deadline(caller)).thenApply(routes -> ListRoutesResponse.newBuilder()
+                .addAllRoutes(routes.stream()
+                        .filter(it -> Stream.of(it.route().source(), it.route().target()).allMatch(access.visibleTopics(caller)))
+                        .map(RouteApi::toProto)
+                        .toList())
+                .build());
+    }
+
+    public CompletionStage<Route> describeRoute(RouteRequest request, RequestContext caller) {
+        return find(request.getName(), caller, Operation.DESCRIBE, Operation.DESCRIBE, deadline(caller))
+                .thenApply(RouteApi::toProto);
+    }
+
+    public CompletionStage<Route> pauseRoute(RouteRequest request, RequestContext caller) {
+        return change(request, caller, "pause-route", it -> new RouteCommand.SetPaused(it.name(), it.id(), true));
+    }
+
+    public CompletionStage<Route> resumeRoute(RouteRequest request, RequestContext caller) {
+        return change(request, caller, "resume-route", it -> new RouteCommand.SetPaused(it.name(), it.id(), false));
+    }
+
+    public CompletionStage<Route> deleteRoute(RouteRequest request, RequestContext caller) {
+        return change(request, caller, "delete-route", it -> new RouteCommand.Delete(it.name(), it.id()));
+    }
+
+    /** The command names the id of the authorized route, so it cannot affect one that has replaced it since. */
+    private CompletionStage<Route> change(
+            RouteRequest request, RequestContext caller, String action, Function<RouteDefinition, RouteCommand> command) {
+        long deadline = deadline(caller);
+        return find(request.getName(), caller, Operation.READ, Operation.WRITE, deadline)
+                .thenApply(RouteReply.Summary::route)
+                .thenCompose(route -> access.audited(
+                        caller, Resource.topic(route.target()), action,
+                        Map.of("route", route.name(), "source", route.source()),
+                        () -> coordinator.change(command.apply(route), deadline)))
+                .thenApply(RouteApi::toProto);
+    }
+
+    private CompletionStage<RouteReply.Summary> find(
+            String name, RequestContext caller, Operation onSource, Operation onTarget, long deadline) {
+        return coordinator.describe(name, deadline).thenApply(found -> {
+            if (found.isEmpty()) {
+                throw access.allows(caller, Operation.DESCRIBE, Resource.CLUSTER)
+                        ? new ApiError.UnknownRoute(ClientText.escape(name, TopicName.LENGTH_MAX)).asException()
+                        : denial(onSource);
+            }
+            requireTopic(caller, onSource, found.get().route().source());
+            requireTopic(caller, onTarget, found.get().route().target());
+            return found.get();
+        });
+    }
+
+    private void requireTopic(RequestContext caller, Operation operation, String topic) {
+        if (!access.allows(caller, operation, Resource.topic(topic))) {
+            ApiError named = access.deny(caller, operation, Resource.topic(topic));
+            throw access.visibleTopics(caller).test(topic) ? named.asException() : denial(operation);
+        }
+    }
+
+    /** Reveals neither the route's topics nor whether it exists. */
+    private static ApiException denial(Operation operation) {
+        return new ApiError.NotAuthorized(operation.name(), "TOPIC", "").asException();
+    }
+
+    private long deadline(RequestContext caller) {
+        return coordinator.nowMillis() + timeouts.timeoutMillis(caller);
+    }
+
+    private static Route toProto(RouteReply.Summary summary) {
+        Route.State unlessFailed = summary.paused() ? Route.State.PAUSED : Route.State.RUNNING;
+        Route.Builder route = Route.newBuilder()
+                .setName(summary.route().name())
+                .setSourceTopic(summary.route().source())
+                .setTargetTopic(summary.route().target())
+                .setFilter(summary.route().filter())
+                .setState(summary.failed() ? Route.State.FAILED : unlessFailed)
+                .setLag(summary.lag())
+                .setRoutedRecords(summary.counts().routed())
+                .setFilterFailures(summary.counts().filterFailures())
+                .setRejectedRecords(summary.counts().rejected())
+                .setExpiredRecords(summary.counts().expired())
+                .setError(summary.error());
+        for (RouteReply.PartitionLag it : summary.partitions()) {
+            route.addPartitionsBuilder().setPartition(it.partition()).setOffset(it.offset()).setLag(it.lag());
+        }
+        return route.build();
+    }
+}

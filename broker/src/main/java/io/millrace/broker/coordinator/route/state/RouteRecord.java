@@ -1,0 +1,50 @@
+package io.millrace.broker.coordinator.route.state;
+
+import java.util.List;
+
+/** A record of {@code __routes}. Each one replaces a part of a route's state, so replaying it twice is harmless. */
+public sealed interface RouteRecord {
+    String name();
+
+    record Defined(RouteDefinition route, boolean paused) implements RouteRecord {
+        @Override
+        public String name() {
+            return route.name();
+        }
+    }
+
+    /**
+     * The position in one source partition, with the intent of the write in progress.
+     *
+     * @param nextOffset where the next scan starts
+     * @param pending the ascending offsets to copy with {@code writeNumber}; empty between writes
+     * @param targetPartitions the target's partition count at the scan, so that a retry chooses the same partitions
+     */
+    record Progress(
+            String name,
+            int partition,
+            long nextOffset,
+            long writeNumber,
+            List<Long> pending,
+            int targetPartitions,
+            RouteCounts counts)
+            implements RouteRecord {
+        public Progress {
+            pending = List.copyOf(pending);
+        }
+
+        static Progress initial(String name, int partition, long offset) {
+            return new Progress(name, partition, offset, 0, List.of(), 0, RouteCounts.NONE);
+        }
+
+        /** Returns the first offset that is not fully processed. */
+        long position() {
+            return pending.isEmpty() ? nextOffset : pending.get(0);
+        }
+    }
+
+    record Removed(String name) implements RouteRecord {}
+
+    /** The replacement of a malformed record. The route stops, because it could lose or repeat a write. */
+    record Damaged(String name) implements RouteRecord {}
+}

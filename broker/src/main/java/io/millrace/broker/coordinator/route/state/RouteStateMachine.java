@@ -1,0 +1,295 @@
+package io.millrace.broker.coordinator.route.state;
+
+import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.broker.coordinator.runtime.Decision;
+import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.error.ApiError;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Function;
+
+/**
+ * The state machine of all routes of a cluster. A single instance makes the cycle check atomic.
+ *
+ * <p>Each source partition has at most one step in flight. A scan selects offsets, which are committed with a new write
+ * number. A copy then writes them, and is repeated with the same number until it succeeds. A partition that is paused,
+ * or whose step has failed, waits for the next tick.
+ */
+public final class RouteStateMachine implements CoordinatorStateMachine<RouteCommand, RouteRecord, RouteReply> {
+    static final int ROUTES_MAX = 100;
+
+    /** Each source partition holds one of the runtime's 1,024 effects in flight. */
+    public static final int SOURCE_PARTITIONS_MAX = 1_000;
+
+    private static final long TICK_MILLIS = 1_000;
+
+    /** The totals over all routes, as of the last tick. */
+    public record Load(long lag, long failing) {}
+
+    private final NavigableMap<String, RouteState> routes = new TreeMap<>();
+    private final List<RouteRecord> records = new ArrayList<>();
+    private final List<Effect> effects = new ArrayList<>();
+    private ClusterMetadata metadata = ClusterMetadata.EMPTY;
+    private OptionalLong nextTickMillis = OptionalLong.empty();
+    private volatile Load load = new Load(0, 0);
+
+    /** May be called from any thread. */
+    public Load load() {
+        return load;
+    }
+
+    /** Applies a record. Progress without a definition precedes a checkpoint in a truncated log, and is ignored. */
+    public void replay(RouteRecord record) {
+        if (record instanceof RouteRecord.Defined defined) {
+            RouteState route = routes.computeIfAbsent(record.name(), name -> new RouteState(defined.route()));
+            route.definition = defined.route();
+            route.paused = defined.paused();
+        } else if (record instanceof RouteRecord.Progress progress) {
+            RouteState route = routes.get(record.name());
+            if (route != null) {
+                route.tasks.computeIfAbsent(progress.partition(), p -> new RouteState.Task(progress)).progress = progress;
+            }
+        } else if (record instanceof RouteRecord.Removed) {
+            routes.remove(record.name());
+        } else {
+            RouteState route = routes.computeIfAbsent(
+                    record.name(), name -> new RouteState(new RouteDefinition(name, "", "", 0, "", 0, "")));
+            route.damaged = true;
+            route.failure = "the stored state is damaged; delete the route and create it again";
+        }
+    }
+
+    @Override
+    public Decision<RouteRecord, RouteReply> handle(RouteCommand command, long nowMillis) {
+        RouteReply reply = execute(command);
+        return new Decision<>(takeChange(nowMillis), reply, Optional.empty());
+    }
+
+    private RouteReply execute(RouteCommand command) {
+        if (command instanceof RouteCommand.Create create) {
+            return create(create.route(), create.startOffsets());
+        } else if (command instanceof RouteCommand.Describe describe) {
+            RouteState route = routes.get(describe.name());
+            return route == null ? unknown(describe.name()) : route.summary(true);
+        } else if (command instanceof RouteCommand.SetPaused set) {
+            return withRoute(set.name(), set.id(), route -> {
+                append(new RouteRecord.Defined(route.definition, set.paused()));
+                route.tasks.values().forEach(task -> advance(route, task));
+                return route.summary(false);
+            });
+        } else if (command instanceof RouteCommand.Delete delete) {
+            return withRoute(delete.name(), delete.id(), route -> {
+                append(new RouteRecord.Removed(delete.name()));
+                return route.summary(false);
+            });
+        } else if (command instanceof RouteCommand.StepEnded ended) {
+            return withRoute(ended.route().name(), ended.route().id(), route -> {
+                onStepEnded(route, Objects.requireNonNull(route.tasks.get(ended.partition())), ended.result());
+                return new RouteReply.Listed(List.of()); // the runtime discards it
+            });
+        }
+        return new RouteReply.Listed(routes.values().stream().map(route -> route.summary(false)).toList());
+    }
+
+    private RouteReply withRoute(String name, String id, Function<RouteState, RouteReply> action) {
+        RouteState route = routes.get(name);
+        return route == null || !route.definition.id().equals(id) ? unknown(name) : action.apply(route);
+    }
+
+    private static RouteReply unknown(String name) {
+        return new RouteReply.Rejected(new ApiError.UnknownRoute(name));
+    }
+
+    private RouteReply create(RouteDefinition definition, List<Long> startOffsets) {
+        String name = definition.name();
+        RouteState existing = routes.get(name);
+        if (existing != null) {
+            return existing.definition.copiesSameRecordsAs(definition)
+                    ? existing.summary(false)
+                    : new RouteReply.Rejected(new ApiError.RouteAlreadyExists(name));
+        }
+        int partitions = startOffsets.size() + routes.values().stream().mapToInt(route -> route.tasks.size()).sum();
+        if (reaches(definition.targetId(), definition.sourceId(), new HashSet<>())) {
+            return refused("the route would form a cycle: records of topic " + definition.target()
+                    + " already reach topic " + definition.source());
+        } else if (routes.size() >= ROUTES_MAX) {
+            return refused("the cluster has reached the limit of " + ROUTES_MAX + " routes; delete a route");
+        } else if (partitions > SOURCE_PARTITIONS_MAX) {
+            return refused(tooManyPartitions(partitions));
+        }
+        append(new RouteRecord.Defined(definition, false));
+        for (int partition = 0; partition < startOffsets.size(); partition++) {
+            append(RouteRecord.Progress.initial(name, partition, startOffsets.get(partition)));
+        }
+        RouteState route = Objects.requireNonNull(routes.get(name));
+        reconcile(route);
+        return route.summary(false);
+    }
+
+    /** Returns the error message for more than {@link #SOURCE_PARTITIONS_MAX} partitions. */
+    public static String tooManyPartitions(int partitions) {
+        return "routes would read " + partitions + " partitions; the limit is " + SOURCE_PARTITIONS_MAX;
+    }
+
+    private static RouteReply refused(String problem) {
+        return new RouteReply.Rejected(new ApiError.PolicyViolation(problem));
+    }
+
+    /** Paused routes count, because they can be resumed. */
+    private boolean reaches(long fromTopic, long toTopic, Set<Long> visited) {
+        return fromTopic == toTopic
+                || (visited.add(fromTopic)
+                        && routes.values().stream()
+                                .filter(route -> !route.hasFailed() && route.definition.sourceId() == fromTopic)
+                                .anyMatch(route -> reaches(route.definition.targetId(), toTopic, visited)));
+    }
+
+    private void onStepEnded(RouteState route, RouteState.Task task, StepResult result) {
+        task.stepInFlight = false;
+        if (result instanceof StepResult.Failed failed) {
+            task.problem = failed.problem();
+            return;
+        } else if (result instanceof StepResult.Measured measured) {
+            task.endOffset = measured.endOffset();
+            if (route.paused && task.progress.pending().isEmpty()) {
+                task.problem = "";
+            }
+        } else if (result instanceof StepResult.Scanned scan) {
+            task.problem = "";
+            task.endOffset = scan.endOffset();
+            if (!route.paused && scan.nextOffset() > task.progress.nextOffset()) {
+                appendProgress(task.progress, scan.nextOffset(), scan.selected(), scan.targetPartitions(), scan.counts());
+            }
+        } else {
+            task.problem = "";
+            appendProgress(task.progress, task.progress.nextOffset(), List.of(), 0, ((StepResult.Copied) result).counts());
+        }
+        advance(route, task);
+    }
+
+    private void appendProgress(
+            RouteRecord.Progress before, long nextOffset, List<Long> pending, int targetPartitions, RouteCounts added) {
+        long number = before.writeNumber() + (pending.isEmpty() ? 0 : 1);
+        append(new RouteRecord.Progress(
+                before.name(), before.partition(), nextOffset, number, pending, targetPartitions, before.counts().plus(added)));
+        if (!added.equals(RouteCounts.NONE)) {
+            effects.add(new RouteEffect.Count(added));
+        }
+    }
+
+    /** A paused route finishes its write, because the target recognizes a retry only for a limited time. */
+    private void advance(RouteState route, RouteState.Task task) {
+        if (!task.progress.pending().isEmpty()) {
+            startIfIdle(RouteEffect.Step.Kind.COPY, route, task);
+        } else if (!route.paused) {
+            startIfIdle(RouteEffect.Step.Kind.SCAN, route, task);
+        }
+    }
+
+    private void startIfIdle(RouteEffect.Step.Kind kind, RouteState route, RouteState.Task task) {
+        if (!task.stepInFlight && !route.hasFailed()) {
+            task.stepInFlight = true;
+            effects.add(new RouteEffect.Step(kind, route.definition, task.progress));
+        }
+    }
+
+    @Override
+    public StateChange<RouteRecord, RouteReply> metadataChanged(ClusterMetadata current, long nowMillis) {
+        metadata = current;
+        routes.values().forEach(this::reconcile);
+        return takeChange(nowMillis);
+    }
+
+    /** Handles deleted topics and new source partitions, and starts the idle partitions. */
+    private void reconcile(RouteState route) {
+        if (route.hasFailed()) {
+            return;
+        }
+        RouteDefinition definition = route.definition;
+        int partitions = topic(definition.source(), definition.sourceId()).map(TopicMetadata::partitionCount).orElse(0);
+        if (isDeleted(definition.source(), definition.sourceId())) {
+            route.failure = "the source topic was deleted";
+        } else if (isDeleted(definition.target(), definition.targetId())) {
+            route.failure = "the target topic was deleted";
+        } else if (partitions > SOURCE_PARTITIONS_MAX) {
+            route.failure = tooManyPartitions(partitions);
+        } else {
+            for (int partition = route.tasks.size(); partition < partitions; partition++) {
+                append(RouteRecord.Progress.initial(definition.name(), partition, 0));
+            }
+            route.tasks.values().forEach(task -> advance(route, task));
+        }
+    }
+
+    private Optional<TopicMetadata> topic(String name, long id) {
+        return metadata.topic(name).filter(topic -> topic.id() == id);
+    }
+
+    /** A topic's id is the index at which it was created, so a higher one is a topic that is not known yet. */
+    private boolean isDeleted(String name, long id) {
+        return id <= metadata.appliedIndex() && topic(name, id).isEmpty();
+    }
+
+    @Override
+    public OptionalLong nextDeadlineMillis() {
+        return nextTickMillis;
+    }
+
+    @Override
+    public StateChange<RouteRecord, RouteReply> expire(long nowMillis) {
+        if (nowMillis >= nextTickMillis.orElse(Long.MAX_VALUE)) {
+            nextTickMillis = OptionalLong.empty();
+            for (RouteState route : routes.values()) {
+                route.tasks.values().forEach(task -> startIfIdle(RouteEffect.Step.Kind.MEASURE, route, task));
+            }
+            load = new Load(
+                    routes.values().stream().mapToLong(RouteState::lag).sum(),
+                    routes.values().stream().filter(route -> !route.problem().isEmpty()).count());
+        }
+        return takeChange(nowMillis);
+    }
+
+    @Override
+    public Optional<String> keyAfter(String key) {
+        return Optional.ofNullable(routes.higherKey(key));
+    }
+
+    @Override
+    public List<RouteRecord> snapshot(String key) {
+        List<RouteRecord> snapshot = new ArrayList<>();
+        RouteState route = routes.get(key);
+        if (route != null) {
+            snapshot.add(new RouteRecord.Defined(route.definition, route.paused));
+            route.tasks.values().forEach(task -> snapshot.add(task.progress));
+            if (route.damaged) {
+                snapshot.add(new RouteRecord.Damaged(key));
+            }
+        }
+        return snapshot;
+    }
+
+    private void append(RouteRecord record) {
+        replay(record);
+        records.add(record);
+    }
+
+    private StateChange<RouteRecord, RouteReply> takeChange(long nowMillis) {
+        if (nextTickMillis.isEmpty() && !routes.isEmpty()) {
+            nextTickMillis = OptionalLong.of(nowMillis + TICK_MILLIS);
+        }
+        StateChange<RouteRecord, RouteReply> change = new StateChange<>(records, List.of(), effects);
+        records.clear();
+        effects.clear();
+        return change;
+    }
+}
