@@ -89,6 +89,11 @@ class AuthorizationTest {
             entry("ForceAbortTransaction", BY_ID),
             entry("CreateTopic", "{'name':'$T','partitions':1,'replicationFactor':1}"),
             entry("AlterTopic", "{'name':'$T','partitions':2,'settings':{'retention.ms':'3600000'}}"),
+            entry("CreateRoute", "{'name':'$G','sourceTopic':'from','targetTopic':'to','filter':'1 * 1 == 1'}"),
+            entry("DescribeRoute", "{'name':'$G'}"),
+            entry("PauseRoute", "{'name':'$G'}"),
+            entry("ResumeRoute", "{'name':'$G'}"),
+            entry("DeleteRoute", "{'name':'$G'}"),
             entry("DeleteTopic", "{'name':'$T'}"),
             entry("DeleteRecords", "{'topic':'$T','partition':0,'beforeOffset':0}"),
             entry("GetMetadata", "{'topics':['$T']}"),
@@ -140,6 +145,8 @@ class AuthorizationTest {
         anonymous = new AnyRequestClient(broker, Optional.empty(), Optional.empty());
         prepare("CreateUser", body("CreateUser").replace("$U", "alice"));
         prepare("CreateTopic", body("CreateTopic").replace("$T", "ledger"));
+        prepare("CreateTopic", body("CreateTopic").replace("$T", "from"));
+        prepare("CreateTopic", body("CreateTopic").replace("$T", "to"));
         for (String name : List.of("public", "secret")) {
             prepare("CreateTopic", body("CreateTopic").replace("$T", name));
             prepare("Produce", PRODUCE.replace("$T", name));
@@ -193,6 +200,7 @@ class AuthorizationTest {
         prepareFor(rpc, row);
         String request = name.replace("{topic}", topic)
                 .replace("{message}", "public:1")
+                .replace("{route}", group)
                 .replace("{group}", group)
                 .replace("{id}", group)
                 .replace("{partition}", "0");
@@ -260,6 +268,9 @@ class AuthorizationTest {
         }
         if (List.of("AlterTopic", "DeleteTopic").contains(rpc)) {
             prepare("CreateTopic", fill(body("CreateTopic")));
+        } else if (rpc.contains("Route")) {
+            topic = "*"; // covers both ends, and occurs in a listing as part of the filter
+            prepare("CreateRoute", fill(body("CreateRoute")));
         } else if (List.of("AlterUser", "DeleteUser").contains(rpc)) {
             prepare("CreateUser", fill(body("CreateUser")));
         } else if (row.requires().contains("group")) {
@@ -434,6 +445,19 @@ class AuthorizationTest {
 
         grant(allow(READ, Resource.CLUSTER));
         assertThat(reason(alice.send("Fetch", "{'topic':'__groups'}"))).isEmpty();
+    }
+
+    @Test
+    void routeNeedsReadOnItsSourceAndWriteOnItsTarget() throws Exception {
+        for (String rpc : List.of("CreateRoute", "DeleteRoute")) {
+            for (String end : List.of("from", "to")) {
+                grant(allow(ALL, Resource.topic(end)));
+                assertThat(reason(alice.send(rpc, fill(body(rpc))))).isEqualTo(DENIED);
+                assertThat(alice.send("ListRoutes", "{}")).doesNotContain(group);
+            }
+            grant(allow(READ, Resource.topic("from")), allow(WRITE, Resource.topic("to")));
+            assertThat(reason(alice.send(rpc, fill(body(rpc))))).isEmpty();
+        }
     }
 
     @Test

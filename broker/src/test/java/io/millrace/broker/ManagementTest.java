@@ -48,6 +48,8 @@ class ManagementTest extends SingleBrokerTestBase {
         messages.produce(records(topic, 0, value("x"), value("y")));
         SchedulerServiceGrpc.newBlockingStub(broker.channel()).scheduleMessages(ScheduleMessagesRequest.newBuilder()
                 .setTopic(topic).addMessages(DelayedMessage.newBuilder().setRecord(value("z")).setDelayMillis(3_600_000)).build());
+        String route = "{'name':'copy','sourceTopic':'" + newTopic(1) + "','targetTopic':'" + topic + "'}";
+        postAction("create-route", route.replace('\'', '"'));
         commit("readers", topic, 1);
         openTransaction("writer");
         awaitHealthy(); // the new internal topics are still electing leaders
@@ -117,7 +119,7 @@ class ManagementTest extends SingleBrokerTestBase {
     @Test
     void everyGetEndpointMatchesSpecification() throws Exception {
         Map<String, String> examples =
-                Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers", "{id}", "writer", "{message}", topic + ":1");
+                Map.of("{topic}", topic, "{partition}", "0", "{route}", "copy", "{group}", "readers", "{id}", "writer", "{message}", topic + ":1");
         List<String> pages = openApi.operations().stream()
                 .filter(operation -> operation.startsWith("GET "))
                 .toList();

@@ -228,6 +228,34 @@ paths:
           description: The message, without its record
           content: {application/json: {schema: {$ref: "#/components/schemas/ScheduledMessage"}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/routes:
+    get:
+      tags: [cluster]
+      operationId: listRoutes
+      summary: List the routes (RouteService.ListRoutes)
+      responses:
+        "200":
+          description: The routes, without their partitions
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [routes]
+                additionalProperties: false
+                properties:
+                  routes: {type: array, items: {$ref: "#/components/schemas/Route"}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/routes/{route}:
+    get:
+      tags: [cluster]
+      operationId: describeRoute
+      summary: Get a route with its lag and errors (RouteService.DescribeRoute)
+      parameters: [{name: route, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: The route
+          content: {application/json: {schema: {$ref: "#/components/schemas/Route"}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/transactions:
     get:
       tags: [cluster]
@@ -741,6 +769,94 @@ paths:
                 additionalProperties: false
                 properties:
                   changed: {type: boolean, description: Whether any override changed}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/create-route:
+    post:
+      tags: [changes]
+      operationId: createRoute
+      summary: Create a route (RouteService.CreateRoute)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name, sourceTopic, targetTopic]
+              additionalProperties: false
+              properties:
+                name: {type: string}
+                sourceTopic: {type: string}
+                targetTopic: {type: string}
+                filter: {type: string}
+                fromBeginning: {type: boolean}
+            example: {name: eu, sourceTopic: orders, targetTopic: orders-eu}
+      responses:
+        "200":
+          description: The route
+          content: {application/json: {schema: {$ref: "#/components/schemas/Route"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/pause-route:
+    post:
+      tags: [changes]
+      operationId: pauseRoute
+      summary: Pause a route (RouteService.PauseRoute)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: {type: string}
+            example: {name: eu}
+      responses:
+        "200":
+          description: The route
+          content: {application/json: {schema: {$ref: "#/components/schemas/Route"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/resume-route:
+    post:
+      tags: [changes]
+      operationId: resumeRoute
+      summary: Resume a route (RouteService.ResumeRoute)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: {type: string}
+            example: {name: eu}
+      responses:
+        "200":
+          description: The route
+          content: {application/json: {schema: {$ref: "#/components/schemas/Route"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/delete-route:
+    post:
+      tags: [changes]
+      operationId: deleteRoute
+      summary: Delete a route (RouteService.DeleteRoute)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: {type: string}
+            example: {name: eu}
+      responses:
+        "200":
+          description: The route
+          content: {application/json: {schema: {$ref: "#/components/schemas/Route"}}}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/delete-group:
     post:
@@ -1770,6 +1886,32 @@ components:
         messages: {type: array, items: {$ref: "#/components/schemas/ScheduledMessage"}}
         nextPageToken: {type: string, description: Continues the listing in the gRPC API}
         total: {type: integer}
+    Route:
+      type: object
+      required: [name, sourceTopic, targetTopic, state]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        sourceTopic: {type: string}
+        targetTopic: {type: string}
+        filter: {type: string}
+        error: {type: string}
+        state: {enum: [RUNNING, PAUSED, FAILED]}
+        lag: {type: integer}
+        routedRecords: {type: integer}
+        filterFailures: {type: integer}
+        rejectedRecords: {type: integer}
+        expiredRecords: {type: integer}
+        partitions:
+          type: array
+          items:
+            type: object
+            required: [partition, offset, lag]
+            additionalProperties: false
+            properties:
+              partition: {type: integer}
+              offset: {type: integer}
+              lag: {type: integer}
     Transaction:
       type: object
       required:

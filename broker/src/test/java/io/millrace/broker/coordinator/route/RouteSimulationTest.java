@@ -1,0 +1,252 @@
+package io.millrace.broker.coordinator.route;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.broker.coordinator.route.state.RouteCommand;
+import io.millrace.broker.coordinator.route.state.RouteCounts;
+import io.millrace.broker.coordinator.route.state.RouteDefinition;
+import io.millrace.broker.coordinator.route.state.RouteEffect;
+import io.millrace.broker.coordinator.route.state.RouteRecord;
+import io.millrace.broker.coordinator.route.state.RouteReply;
+import io.millrace.broker.coordinator.route.state.RouteStateMachine;
+import io.millrace.broker.coordinator.route.state.StepResult;
+import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.coordinator.transfer.TargetRules;
+import io.millrace.broker.coordinator.transfer.model.ReadResult;
+import io.millrace.broker.coordinator.transfer.model.WriteId;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.WriteVerdict;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.StoredRecord;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * A simulation of a route with the real state machine, codec, record selection and producer state. Coordinators crash
+ * with uncommitted records, steps time out, writes arrive late, and the target gains partitions.
+ */
+class RouteSimulationTest {
+    private static final int SEEDS = Integer.getInteger("sim.routes.seeds", 100);
+    private static final RouteRecordCodec CODEC = new RouteRecordCodec();
+    private static final RouteDefinition ROUTE = new RouteDefinition("r", "id", "a", 1, "b", 2, "");
+
+    enum Bug {
+        NONE,
+        WRITE_BEFORE_COMMIT,
+        INTENT_NOT_STORED,
+        NUMBER_NOT_STORED,
+        CURRENT_PARTITION_COUNT,
+        TIMEOUT_IS_SUCCESS
+    }
+
+    @Test
+    void everyAcceptedRecordIsCopiedOnceAndInOrder() throws IOException {
+        run(Bug.NONE, SEEDS);
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void plantedBugIsFound(Bug bug) {
+        assertThatThrownBy(() -> run(bug, 200)).isInstanceOf(AssertionError.class).hasMessageContaining("copies");
+    }
+
+    private static void run(Bug bug, int seeds) throws IOException {
+        for (int seed = 0; seed < seeds; seed++) {
+            new Run(seed, bug).check();
+        }
+    }
+
+    private static final class Run {
+        private record Target(ProducerState producers, List<StoredRecord> records) {}
+
+        private static final int RECORDS = 60;
+
+        final int seed;
+        final Bug bug;
+        final Random random;
+        final List<List<StoredRecord>> sources = List.of(new ArrayList<>(), new ArrayList<>());
+        final Map<Integer, Target> targets = new TreeMap<>();
+        final List<Bytes> log = new ArrayList<>();
+        final ArrayDeque<StateChange<RouteRecord, RouteReply>> uncommitted = new ArrayDeque<>();
+        final List<Runnable> network = new ArrayList<>();
+        RouteStateMachine machine = new RouteStateMachine();
+        int targetPartitions = 2;
+        boolean faults = true;
+        long now;
+
+        Run(int seed, Bug bug) {
+            this.seed = seed;
+            this.bug = bug;
+            this.random = new Random(seed);
+            for (int partition = 0; partition < sources.size(); partition++) {
+                for (int offset = 0; offset < RECORDS; offset++) {
+                    Bytes key = random.nextInt(5) == 0 ? null : Bytes.utf8(partition + "-" + random.nextInt(4));
+                    sources.get(partition).add(new StoredRecord(offset, 0, key, null, List.of()));
+                }
+            }
+        }
+
+        void check() throws IOException {
+            handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)));
+            commit();
+            for (int i = 0; i < 600; i++) {
+                switch (random.nextInt(50)) {
+                    case 0, 1 -> failOver();
+                    case 2 -> handle(new RouteCommand.SetPaused("r", "id", random.nextInt(3) == 0));
+                    case 3 -> targetPartitions++;
+                    case 4 -> checkpoint();
+                    default -> step();
+                }
+            }
+            faults = false;
+            handle(new RouteCommand.SetPaused("r", "id", false));
+            for (int i = 0; i < 1_500; i++) {
+                step();
+            }
+            List<StoredRecord> expected =
+                    sources.stream().flatMap(List::stream).filter(it -> it.key() != null).toList();
+            assertThat(targets.values().stream().flatMap(it -> it.records().stream()))
+                    .as("copies, seed %d", seed)
+                    .containsExactlyInAnyOrderElementsOf(expected);
+            for (Target target : targets.values()) {
+                target.records().stream()
+                        .collect(Collectors.groupingBy(it -> String.valueOf(it.key())))
+                        .forEach((key, records) -> assertThat(records)
+                                .as("order of copies, seed %d", seed)
+                                .isSortedAccordingTo(Comparator.comparingLong(StoredRecord::offset)));
+            }
+            var summary = (RouteReply.Summary) machine.handle(new RouteCommand.Describe("r"), now).reply();
+            assertThat(summary.counts().routed()).as("seed %d", seed).isEqualTo(expected.size());
+            assertThat(summary.counts().rejected()).as("seed %d", seed).isEqualTo(2L * RECORDS - expected.size());
+        }
+
+        void step() {
+            now += 100;
+            apply(machine.expire(now));
+            if (random.nextInt(3) == 0) {
+                commit();
+            } else if (!network.isEmpty()) {
+                network.remove(random.nextInt(network.size())).run();
+            }
+        }
+
+        void handle(RouteCommand command) {
+            apply(machine.handle(command, now).change());
+        }
+
+        void apply(StateChange<RouteRecord, RouteReply> change) {
+            uncommitted.add(change);
+            if (bug == Bug.WRITE_BEFORE_COMMIT) {
+                startEffects(change);
+            }
+        }
+
+        void commit() {
+            while (!uncommitted.isEmpty()) {
+                var change = uncommitted.removeFirst();
+                change.records().forEach(record -> log.add(CODEC.encode(stored(record))));
+                if (bug != Bug.WRITE_BEFORE_COMMIT) {
+                    startEffects(change);
+                }
+            }
+        }
+
+        RouteRecord stored(RouteRecord record) {
+            return record instanceof RouteRecord.Progress it
+                    ? new RouteRecord.Progress(
+                            "r", it.partition(), it.nextOffset(),
+                            bug == Bug.NUMBER_NOT_STORED ? 0 : it.writeNumber(),
+                            bug == Bug.INTENT_NOT_STORED ? List.of() : it.pending(),
+                            it.targetPartitions(), it.counts())
+                    : record;
+        }
+
+        void checkpoint() {
+            commit();
+            log.subList(0, random.nextInt(log.size() + 1)).clear();
+            machine.snapshot("r").forEach(record -> log.add(CODEC.encode(record)));
+        }
+
+        void failOver() throws IOException {
+            uncommitted.clear();
+            machine = new RouteStateMachine();
+            for (Bytes value : log) {
+                machine.replay(CODEC.decode("r", value).orElseThrow());
+            }
+            apply(machine.metadataChanged(ClusterMetadata.EMPTY, now));
+        }
+
+        void startEffects(StateChange<RouteRecord, RouteReply> change) {
+            RouteStateMachine origin = machine;
+            for (var effect : change.effects()) {
+                if (effect instanceof RouteEffect.Step step) {
+                    network.add(() -> perform(step, result -> network.add(() -> {
+                        if (origin.equals(machine)) {
+                            handle(step.ended(result));
+                        }
+                    })));
+                }
+            }
+        }
+
+        void perform(RouteEffect.Step step, Consumer<StepResult> respond) {
+            List<StoredRecord> source = sources.get(step.progress().partition());
+            switch (step.kind()) {
+                case MEASURE -> respond.accept(new StepResult.Measured(RECORDS));
+                case SCAN -> {
+                    int from = (int) step.progress().nextOffset();
+                    int to = Math.min(RECORDS, from + random.nextInt(8));
+                    ReadResult read = new ReadResult(source.subList(from, to), to, 0, RECORDS, false);
+                    respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true)));
+                }
+                case COPY -> copy(
+                        step, step.progress().pending().stream().map(it -> source.get(it.intValue())).toList(), respond);
+            }
+        }
+
+        void copy(RouteEffect.Step step, List<StoredRecord> records, Consumer<StepResult> respond) {
+            RouteRecord.Progress intent = bug == Bug.CURRENT_PARTITION_COUNT
+                    ? new RouteRecord.Progress("r", 0, 0, 0, List.of(), targetPartitions, RouteCounts.NONE)
+                    : step.progress();
+            boolean timedOut = false;
+            for (var batch : RouteWorker.byTarget(intent, records).entrySet()) {
+                Runnable write = () -> write(step.writeId(), batch.getKey(), batch.getValue());
+                if (faults && random.nextInt(6) == 0) {
+                    timedOut = true;
+                    network.add(random.nextBoolean() ? write : () -> {});
+                } else {
+                    write.run();
+                }
+            }
+            respond.accept(timedOut && bug != Bug.TIMEOUT_IS_SUCCESS
+                    ? new StepResult.Failed("timeout")
+                    : new StepResult.Copied(new RouteCounts(records.size(), 0, 0, 0, "")));
+        }
+
+        void write(WriteId id, int partition, List<StoredRecord> records) {
+            Target target = targets.computeIfAbsent(
+                    partition, p -> new Target(new ProducerState(Optional.empty()), new ArrayList<>()));
+            WriteId shifted = new WriteId(id.writer(), id.number() + Short.MAX_VALUE - 5); // so that the epoch wraps
+            var batch = Optional.of(new ProducerBatch(shifted.producerId(), shifted.epoch(), 0, records.size()));
+            if (target.producers().propose(batch, records.size(), List.of(), target.records().size(), now)
+                    instanceof WriteVerdict.Append) {
+                target.records().addAll(records);
+            }
+        }
+    }
+}
