@@ -118,8 +118,8 @@ public final class SchedulerApi {
         if (!request.getIncludeRecord()) {
             return describe(request.getId(), caller);
         }
-        ScheduledId id = ScheduledId.parse("id", request.getId());
-        TopicMetadata topic = authorized(caller, Operation.READ, id.topic());
+        ScheduledId id = authorizedId(caller, Operation.READ, request.getId());
+        TopicMetadata topic = topics.topic(id.topic());
         return call(topic, id.number(), SchedulerCommand.Describe::new, caller)
                 .thenCompose(entry -> withRecords(topic, List.of(entry), account))
                 .thenApply(messages -> messages.get(0));
@@ -162,6 +162,11 @@ public final class SchedulerApi {
         return topics.topic(topic);
     }
 
+    private ScheduledId authorizedId(RequestContext caller, Operation operation, String text) {
+        access.require(caller, operation, Resource.topic(ScheduledId.topicOf(text)));
+        return ScheduledId.parse("id", text);
+    }
+
     private TopicMetadata authorizedProducer(RequestContext caller, String topic, String group) {
         access.require(caller, Operation.READ, Resource.group(group));
         GroupRequestValidator.checkName("producer_group", group);
@@ -176,8 +181,8 @@ public final class SchedulerApi {
     }
 
     private CompletionStage<ScheduledMessage> byId(String text, Operation operation, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
-        ScheduledId id = ScheduledId.parse("id", text);
-        TopicMetadata topic = authorized(caller, operation, id.topic());
+        ScheduledId id = authorizedId(caller, operation, text);
+        TopicMetadata topic = topics.topic(id.topic());
         return call(topic, id.number(), command, caller).thenApply(entry -> message(topic, entry).build());
     }
 

@@ -17,6 +17,12 @@ public record ScheduledId(String topic, long number) {
         return new ScheduledId(parts.group(1), Long.parseLong(parts.group(2)));
     }
 
+    /** Returns the topic part of any text, so that a request can be authorized before it is validated. */
+    public static String topicOf(String text) {
+        int colon = text.indexOf(':');
+        return colon < 0 ? text : text.substring(0, colon);
+    }
+
     @Override
     public String toString() {
         return topic + ":" + number;
