@@ -1,5 +1,9 @@
 package io.millrace.broker;
 
+import io.millrace.broker.coordinator.share.ShareCoordinator;
+import io.millrace.broker.coordinator.share.state.ShareLimits;
+import io.millrace.broker.observability.metrics.ShareMeters;
+
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
@@ -76,6 +80,7 @@ final class CoreServices {
     private final LedPartitions ledPartitions = new LedPartitions();
 
     private final ActorRef<LeaderDirectory.Command> leaderDirectory;
+    private final ShareCoordinator shares;
     private final GroupStateMachine.Limits groupLimits;
     private final TransactionCoordinator transactions;
     private final LocalReplicaHost replicas;
@@ -102,6 +107,7 @@ final class CoreServices {
                 settings.groupOffsetsRetention().toMillis(),
                 settings.raft().staleLeaderMillisMax(),
                 settings.groupInitialRebalanceDelay().toMillis());
+        this.shares = newShareCoordinator();
         this.transactions = newTransactionCoordinator();
         ActorRef<LeaderObserved> leaderObserver = startCoordinators();
         startDiskMonitors();
@@ -126,6 +132,10 @@ final class CoreServices {
 
     RouteCoordinator routes() {
         return routes;
+    }
+
+    ShareCoordinator shares() {
+        return shares;
     }
 
     LedPartitions ledPartitions() {
@@ -197,13 +207,21 @@ final class CoreServices {
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(
-                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions, scheduler, routes), coordinatorSettings),
+                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions, shares, scheduler, routes), coordinatorSettings),
                 "coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
             coordinators.tell(new CoordinatorManager.Observed(observed));
             return Behaviors.same();
         });
         return context.spawn(forwarder, "leader-observer");
+    }
+
+    private ShareCoordinator newShareCoordinator() {
+        ShareMeters meters = resources.metrics().shares();
+        ShareCoordinator coordinator = new ShareCoordinator(
+                ShareLimits.DEFAULT, settings.brokerId(), shared.clocks()::agreedMillis, meters::record);
+        meters.registerGauges(coordinator);
+        return coordinator;
     }
 
     private TransactionCoordinator newTransactionCoordinator() {

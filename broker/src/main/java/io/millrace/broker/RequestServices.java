@@ -109,6 +109,7 @@ final class RequestServices {
         PartitionReader reader = new PartitionReader(topics::metadata, gateway);
         core.routes().connect(new RouteWorker(reader, producer, error -> ErrorDescriptions.describe(error).message()));
         resources.metrics().registerRoutes(core.routes());
+        core.shares().connect(topics::metadata, reader, producer, topicChanges);
         startOrphanCheck(gateway, transactions, groups);
         PayloadStore payloads = new PayloadStore(topics::metadata, gateway, reader);
         core.scheduler().connect(new SchedulerEffects(topics::metadata, payloads, producer, topicChanges));

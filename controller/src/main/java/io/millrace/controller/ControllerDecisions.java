@@ -132,9 +132,8 @@ final class ControllerDecisions {
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
         // Only brokers request the internal topics. The API layer rejects such requests from users.
-        Optional<String> problem =
-                request.name().equals(TopicName.GROUPS) || request.name().equals(TopicName.ROUTES) || request.name().equals(TopicName.TRANSACTIONS) || request.name().equals(TopicName.SCHEDULER) || request.name().equals(TopicName.SCHEDULER_PAYLOADS)
-                        ? Optional.empty()
+        Optional<String> problem = TopicName.COORDINATOR_TOPICS.contains(request.name())
+                ? Optional.empty()
                         : TopicName.validationErrorForCreate(request.name());
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidTopicName(request.name(), problem.get()));

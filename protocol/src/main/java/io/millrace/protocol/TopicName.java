@@ -1,6 +1,7 @@
 package io.millrace.protocol;
 
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Validation of topic names. The rules are the same as Kafka's ({@code org.apache.kafka.common.internals.Topic}),
@@ -35,6 +36,9 @@ public final class TopicName {
 
     /** The internal topic that stores the payloads of delayed messages and half messages. */
     public static final String SCHEDULER_PAYLOADS = "__scheduler_payloads";
+
+    /** The internal topics that brokers create on demand. */
+    public static final Set<String> COORDINATOR_TOPICS = Set.of(GROUPS, TRANSACTIONS, SHARES, SCHEDULER, SCHEDULER_PAYLOADS, ROUTES);
 
     private TopicName() {}
 

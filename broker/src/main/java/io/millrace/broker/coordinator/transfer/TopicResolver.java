@@ -12,18 +12,18 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /** A lookup of topics by id that distinguishes a deleted topic from one that is not known yet. Thread-safe. */
-final class TopicResolver {
+public final class TopicResolver {
     private record Index(long appliedIndex, Map<Long, TopicMetadata> byId) {}
 
     private final Supplier<ClusterMetadata> metadata;
     private volatile Index index = new Index(-1, Map.of());
 
-    TopicResolver(Supplier<ClusterMetadata> metadata) {
+    public TopicResolver(Supplier<ClusterMetadata> metadata) {
         this.metadata = metadata;
     }
 
     /** Returns empty if the topic is deleted. Throws a retriable error if this broker's metadata is too old. */
-    Optional<TopicMetadata> find(long topicId) {
+    public Optional<TopicMetadata> find(long topicId) {
         ClusterMetadata current = metadata.get();
         if (topicId > current.appliedIndex()) { // a topic's id is the index at which it was created
             throw new ApiError.BrokerNotReady(List.of("its metadata lacks the topic")).asException();

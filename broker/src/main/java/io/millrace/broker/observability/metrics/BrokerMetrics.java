@@ -66,6 +66,10 @@ public final class BrokerMetrics implements AutoCloseable {
         return new SchedulerMeters(registry);
     }
 
+    public ShareMeters shares() {
+        return new ShareMeters(registry);
+    }
+
     public TransactionMeters transactions() {
         return new TransactionMeters(registry);
     }

@@ -1,0 +1,47 @@
+package io.millrace.broker.coordinator.share;
+
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** The lookup of dead-letter topics, which creates the missing ones. Thread-safe. */
+public final class DeadLetterTopics {
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    /** These override the broker's defaults for new topics, which could drop dead letters. */
+    private static final Map<String, String> SETTINGS = Map.of("deduplication.window.ms", "off", "flush.policy", "commit");
+
+    private final Supplier<ClusterMetadata> metadata;
+    private final ControllerClient controller;
+
+    public DeadLetterTopics(Supplier<ClusterMetadata> metadata, ControllerClient controller) {
+        this.metadata = metadata;
+        this.controller = controller;
+    }
+
+    /** Returns the partition for a topic's dead letters. Fails while its settings would drop some of them. */
+    public CompletionStage<PartitionKey> partitionFor(TopicMetadata source) {
+        String name = DeadLetterHeaders.topicOf(source.name());
+        return metadata.get()
+                .topic(name)
+                .<CompletionStage<TopicMetadata>>map(CompletableFuture::completedFuture)
+                .orElseGet(() -> controller.create(name, 1, source.replicasMin(), List.of(), SETTINGS, TIMEOUT))
+                .thenApply(topic -> {
+                    TopicSettings settings = TopicSettings.of(topic.settings());
+                    if (settings.isCompacted() || settings.deduplication().isPresent()) {
+                        throw new ApiError.PolicyViolation("topic " + name
+                                        + " would drop dead letters; set cleanup.policy=delete and deduplication.window.ms=off")
+                                .asException();
+                    }
+                    return new PartitionKey(topic.id(), 0);
+                });
+    }
+}

@@ -1,0 +1,71 @@
+package io.millrace.broker.coordinator.share;
+
+import io.millrace.broker.coordinator.share.state.MessageLocation;
+import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.share.state.ShareEffect;
+import io.millrace.broker.coordinator.transfer.InternalProducer;
+import io.millrace.broker.coordinator.transfer.TopicResolver;
+import io.millrace.broker.coordinator.transfer.model.WriteId;
+import io.millrace.broker.coordinator.transfer.model.WriteResult;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The performer of {@link ShareEffect.WriteDeadLetters}. It ignores the target's message size limit, because the added
+ * headers could put a valid message above it. Thread-safe.
+ */
+final class DeadLetterWriter {
+    private final TopicResolver topics;
+    private final DeadLetterTopics targets;
+    private final MessageReader reader;
+    private final InternalProducer producer;
+
+    DeadLetterWriter(TopicResolver topics, DeadLetterTopics targets, MessageReader reader, InternalProducer producer) {
+        this.topics = topics;
+        this.targets = targets;
+        this.reader = reader;
+        this.producer = producer;
+    }
+
+    CompletionStage<ShareCommand> write(ShareEffect.WriteDeadLetters effect) {
+        List<MessageLocation> messages = effect.messages().stream().map(ShareEffect.FailedMessage::location).toList();
+        TopicMetadata source = topics.find(effect.topicId()).orElse(null);
+        CompletionStage<Set<MessageLocation>> lost = source == null
+                ? CompletableFuture.completedFuture(Set.copyOf(messages))
+                : targets.partitionFor(source).thenCompose(target -> reader.read(messages, 2 * WriteId.BATCH_BYTES_MAX)
+                        .thenCompose(records -> append(effect, source.name(), target, records)));
+        return lost.thenApply(locations -> new ShareCommand.DeadLettersWritten(effect.group(), effect.id(), locations));
+    }
+
+    /** Returns the messages whose records no longer exist. */
+    private CompletionStage<Set<MessageLocation>> append(
+            ShareEffect.WriteDeadLetters effect, String topic, PartitionKey target, Map<MessageLocation, Optional<StoredRecord>> records) {
+        List<StoredRecord> letters = new ArrayList<>();
+        Set<MessageLocation> lost = new HashSet<>();
+        for (ShareEffect.FailedMessage message : effect.messages()) {
+            MessageLocation at = message.location();
+            if (!records.containsKey(at)) {
+                throw new IllegalStateException("cannot read partition " + at.partition().partition() + " of " + topic);
+            }
+            var headers = new DeadLetterHeaders(
+                    effect.group(), topic, at.partition().partition(), at.offset(), message.reason(), message.retryCount());
+            records.get(at).ifPresentOrElse(record -> letters.add(headers.addTo(record)), () -> lost.add(at));
+        }
+        return producer.writeAccepted(effect.write(), target, letters).thenApply(result -> {
+            if (result.status() != WriteResult.Status.WRITTEN) {
+                throw new IllegalStateException(
+                        "cannot write to " + DeadLetterHeaders.topicOf(topic) + ": " + result.status() + " " + result.reason());
+            }
+            return lost;
+        });
+    }
+}

@@ -1,0 +1,94 @@
+package io.millrace.broker.coordinator.share;
+
+import io.millrace.broker.coordinator.share.state.MessageLocation;
+import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.share.state.ShareEffect;
+import io.millrace.broker.coordinator.transfer.InternalProducer;
+import io.millrace.broker.coordinator.transfer.PartitionReader;
+import io.millrace.broker.coordinator.transfer.TopicResolver;
+import io.millrace.broker.coordinator.transfer.model.ReadResult;
+import io.millrace.broker.filter.FilterScan;
+import io.millrace.broker.filter.RecordFilter;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+import net.jpountz.xxhash.XXHash64;
+import net.jpountz.xxhash.XXHashFactory;
+
+/** The performer of {@link ShareEffect.Scan}. Thread-safe. */
+final class ShareScanner {
+    private static final int READ_BYTES = 1 << 20;
+    /** The hashes are stored, so the function must never change. A collision only makes two keys wait for each other. */
+    private static final XXHash64 KEY_HASH = XXHashFactory.safeInstance().hash64();
+
+    private final TopicResolver topics;
+    private final PartitionReader reader;
+    private final LongConsumer onFilterFailures;
+
+    ShareScanner(TopicResolver topics, PartitionReader reader, LongConsumer onFilterFailures) {
+        this.topics = topics;
+        this.reader = reader;
+        this.onFilterFailures = onFilterFailures;
+    }
+
+    CompletionStage<ShareCommand> scan(ShareEffect.Scan scan) {
+        long topicId = scan.redrivenTopicId() == 0 ? scan.partition().topicId() : scan.redrivenTopicId();
+        TopicMetadata topic = topics.find(topicId).orElse(null);
+        if (topic == null) {
+            return CompletableFuture.completedFuture(nothingBefore(scan, scan.offset()));
+        } else if (scan.offset() < 0) {
+            return reader.offsets(scan.partition()).thenApply(offsets -> nothingBefore(
+                    scan, scan.offset() == ShareEffect.LATEST ? offsets.lastStableOffset() : offsets.logStartOffset()));
+        }
+        return reader.read(
+                scan.partition(), scan.offset(), scan.recordsMax(), READ_BYTES, scan.waitMillis(), read -> select(scan, topic, read));
+    }
+
+    private static ShareCommand nothingBefore(ShareEffect.Scan scan, long offset) {
+        return new ShareCommand.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
+    }
+
+    private ShareCommand select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read) {
+        FilterScan filter = RecordFilter.compile(scan.filter()).scan();
+        List<ShareCommand.ScannedMessage> messages = new ArrayList<>();
+        long next = read.nextOffset();
+        for (StoredRecord record : read.records()) {
+            if (filter.isExhausted()) {
+                next = record.offset();
+                break;
+            } else if (filter.test(record) == RecordFilter.Result.MATCH) {
+                locate(scan, topic, record).ifPresent(location -> messages.add(new ShareCommand.ScannedMessage(
+                        location, hash(topic, record.key()), record.timestampMillis(), InternalProducer.sizeOf(record))));
+            }
+        }
+        onFilterFailures.accept(filter.failures());
+        return new ShareCommand.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
+    }
+
+    private static Optional<MessageLocation> locate(ShareEffect.Scan scan, TopicMetadata topic, StoredRecord record) {
+        if (scan.redrivenTopicId() == 0) {
+            return Optional.of(new MessageLocation(scan.partition(), record.offset()));
+        }
+        return DeadLetterHeaders.parse(record)
+                .filter(letter -> letter.group().equals(scan.group()) && letter.topic().equals(topic.name()))
+                .map(letter -> new MessageLocation(
+                        // The topic may have been recreated with fewer partitions.
+                        new PartitionKey(topic.id(), letter.partition() % topic.partitionCount()),
+                        letter.offset(),
+                        scan.partition().topicId(),
+                        record.offset()));
+    }
+
+    private static long hash(TopicMetadata topic, @Nullable Bytes key) {
+        return key == null ? 0 : KEY_HASH.hash(key.unsafeArray(), key.unsafeOffset(), key.size(), topic.id()) | 1;
+    }
+}

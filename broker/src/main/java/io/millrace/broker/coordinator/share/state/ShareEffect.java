@@ -1,0 +1,55 @@
+package io.millrace.broker.coordinator.share.state;
+
+import io.millrace.broker.coordinator.transfer.model.WriteId;
+
+import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.routing.PartitionKey;
+import java.util.List;
+
+/** Work that a share coordinator does on other partitions. */
+public sealed interface ShareEffect extends Effect {
+    /** The offset of a scan that only looks up the end of the partition. */
+    long LATEST = -1;
+    /** The offset of a scan that only looks up the start of the partition. */
+    long EARLIEST = -2;
+
+    /**
+     * Reads a partition, and results in {@link ShareCommand.Scanned}.
+     *
+     * @param redrivenTopicId if not 0, the partition holds dead letters, and the group's from this topic are wanted
+     */
+    record Scan(
+            String group,
+            long id,
+            PartitionKey partition,
+            long offset,
+            long redrivenTopicId,
+            String filter,
+            int recordsMax,
+            long waitMillis)
+            implements ShareEffect {}
+
+    record FailedMessage(MessageLocation location, int retryCount, String reason) {}
+
+    /** Copies messages of a topic to its dead-letter topic, and results in {@link ShareCommand.DeadLettersWritten}. */
+    record WriteDeadLetters(String group, long id, long topicId, WriteId write, List<FailedMessage> messages)
+            implements ShareEffect {
+        @Override
+        public String toString() {
+            return "writing " + messages.size() + " dead letters of group " + group;
+        }
+    }
+
+    /** What has happened to a message. */
+    enum Outcome {
+        DELIVERED,
+        ACKNOWLEDGED,
+        RETRIED,
+        DEAD_LETTERED,
+        LOST,
+        FILTER_FAILED
+    }
+
+    /** Updates the metrics once the outcome is durable. */
+    record Count( Outcome outcome, long messages) implements ShareEffect {}
+}

@@ -1,0 +1,194 @@
+package io.millrace.broker.coordinator.share.state;
+
+import io.millrace.broker.coordinator.format.StoredCursor;
+import io.millrace.broker.coordinator.format.StoredShareGroup;
+import io.millrace.broker.coordinator.runtime.Decision;
+import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
+
+/**
+ * The decisions of one share group. Its members are not stored, because leases do not depend on them. A new coordinator
+ * learns of them from their next heartbeats.
+ */
+final class ShareGroup {
+    private static final long SESSION_MILLIS = 45_000;
+    private static final long CHECK_INTERVAL_MILLIS = 5_000;
+
+    private record Session(String clientId, List<Long> topicIds, long untilMillis) {}
+
+    private record JoinKey(String group, String memberId) {}
+
+    final ShareGroupState state;
+
+    private final ShareContext context;
+    private final CircuitBreaker breaker;
+    private final LeaseManager leases;
+    private final ScanPlanner scans;
+    private final DeadLetterPlanner deadLetters;
+    private final NavigableMap<String, Session> members = new TreeMap<>();
+    /** The members whose heartbeats wait for start offsets. */
+    private final NavigableSet<String> joining = new TreeSet<>();
+
+    private long checkAtMillis;
+
+    ShareGroup(String name, ShareContext context) {
+        this.context = context;
+        this.state = new ShareGroupState(name, context);
+        this.breaker = new CircuitBreaker(state, context);
+        this.leases = new LeaseManager(state, context, breaker);
+        this.scans = new ScanPlanner(state, context);
+        this.deadLetters = new DeadLetterPlanner(state, context);
+    }
+
+    ShareReply handle(ShareCommand command, LongPredicate isDeleted, int brokerId) {
+        if (command instanceof ShareCommand.Acquire acquire) {
+            acquire.topicIds().forEach(scans::onDemand);
+            return leases.acquire(acquire);
+        } else if (command instanceof ShareCommand.Settle settle) {
+            return leases.settle(settle.memberId(), settle.actions());
+        } else if (command instanceof ShareCommand.Heartbeat heartbeat) {
+            return heartbeat(heartbeat, isDeleted);
+        } else if (command instanceof ShareCommand.Describe) {
+            return describe(brokerId);
+        } else if (command instanceof ShareCommand.Alter alter) {
+            alter(alter);
+            return describe(brokerId);
+        }
+        Optional<ApiError> error = Optional.empty();
+        if (command instanceof ShareCommand.Scanned scanned) {
+            scans.onScanned(scanned);
+        } else if (command instanceof ShareCommand.DeadLettersWritten written) {
+            deadLetters.onWritten(written);
+        } else if (command instanceof ShareCommand.Leave leave) {
+            members.remove(leave.memberId());
+            leases.leave(leave.memberId());
+        } else if (command instanceof ShareCommand.ResolveDeadLetters resolve) {
+            error = isDeleted.test(resolve.deadLetterTopicId()) ? error : scans.resolveDeadLetters(resolve);
+        } else {
+            throw new IllegalStateException("unexpected command: " + command);
+        }
+        return error.<ShareReply>map(ShareReply.Rejected::new).orElseGet(ShareReply.Done::new);
+    }
+
+    private ShareReply heartbeat(ShareCommand.Heartbeat heartbeat, LongPredicate isDeleted) {
+        String memberId = heartbeat.memberId();
+        if (!members.containsKey(memberId) && members.size() >= context.limits.membersMax()) {
+            return new ShareReply.Rejected(new ApiError.GroupFull(state.name, context.limits.membersMax()));
+        }
+        List<Long> topicIds = new ArrayList<>();
+        for (ShareCommand.SubscribedTopic topic : heartbeat.topics()) {
+            Optional<ApiError> error = isDeleted.test(topic.id()) ? Optional.empty() : scans.subscribe(topic);
+            if (error.isPresent()) {
+                return new ShareReply.Rejected(error.get());
+            }
+            topicIds.add(topic.id());
+        }
+        members.put(memberId, new Session(heartbeat.clientId(), topicIds, context.nowMillis + SESSION_MILLIS));
+        boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
+        if (!ready) {
+            joining.add(memberId);
+            context.deferral = Optional.of(new Decision.Deferral(new JoinKey(state.name, memberId), LeaseManager.WAIT_MILLIS_MAX));
+        }
+        return new ShareReply.Joined(ready, state.settings.leaseMillis());
+    }
+
+    private void alter(ShareCommand.Alter alter) {
+        StoredShareGroup.Builder header = state.header.toBuilder();
+        alter.reset().forEach(header::removeOverrides);
+        state.write(header.putAllOverrides(new TreeMap<>(alter.changes())));
+        if (state.settings.breakerPercent() == 0) {
+            breaker.close();
+        }
+    }
+
+    void removeDeletedTopics(LongPredicate isDeleted) {
+        scans.removeDeleted(isDeleted);
+    }
+
+    /** Returns when {@link #expire} has work to do. The periodic check also restarts scans that a limit held back. */
+    long nextDeadlineMillis() {
+        return state.damaged ? Long.MAX_VALUE : Math.min(checkAtMillis, leases.nextDeadlineMillis());
+    }
+
+    void expire() {
+        leases.expire();
+        if (checkAtMillis <= context.nowMillis) {
+            checkAtMillis = context.nowMillis + CHECK_INTERVAL_MILLIS;
+            members.values().removeIf(session -> session.untilMillis() <= context.nowMillis);
+        }
+    }
+
+    /** Starts the effects and ends the waits that the latest event has made possible. */
+    void advance() {
+        deadLetters.startWrites();
+        scans.startScans();
+        leases.wakeWaiters();
+        for (String memberId : List.copyOf(joining)) {
+            Session session = members.get(memberId);
+            if (session == null || session.topicIds().stream().allMatch(scans::hasStartOffsets)) {
+                joining.remove(memberId);
+                context.completions.add(new StateChange.Completion<>(
+                        new JoinKey(state.name, memberId), new ShareReply.Joined(session != null, state.settings.leaseMillis())));
+            }
+        }
+    }
+
+    /** Returns the number of consumers that are members or hold leases. */
+    int consumerCount() {
+        Set<String> consumers = new HashSet<>(members.keySet());
+        state.index().leased().forEach(message -> consumers.add(message.delivery.getMemberId()));
+        return consumers.size();
+    }
+
+    ShareReply.GroupSummary summary() {
+        return new ShareReply.GroupSummary(state.name, members.size(), breaker.isOpen());
+    }
+
+    private ShareReply describe(int brokerId) {
+        Map<String, Integer> leased = new HashMap<>();
+        state.index().leased().forEach(message -> leased.merge(message.delivery.getMemberId(), 1, Integer::sum));
+        List<ShareReply.MemberSummary> summaries = new ArrayList<>();
+        members.forEach((id, session) -> summaries.add(
+                new ShareReply.MemberSummary(id, session.clientId(), session.topicIds(), leased.getOrDefault(id, 0))));
+        Map<PartitionKey, List<TrackedMessage>> tracked =
+                state.messages.values().stream().collect(Collectors.groupingBy(TrackedMessage::partition));
+        List<ShareReply.PartitionProgress> partitions = new ArrayList<>();
+        Map<Long, Long> resolved = new TreeMap<>();
+        state.cursors.forEach((key, cursor) -> {
+            if (cursor.getDeadLetterTopicId() != 0) {
+                resolved.put(cursor.getDeadLetterTopicId(), cursor.getResolvedOffset());
+            } else {
+                partitions.add(progress(cursor, tracked.getOrDefault(key, List.of())));
+            }
+        });
+        return new ShareReply.Described(state.settings.values(), breaker.isOpen(), summaries, partitions, resolved, brokerId);
+    }
+
+    private static ShareReply.PartitionProgress progress(StoredCursor cursor, List<TrackedMessage> tracked) {
+        return new ShareReply.PartitionProgress(
+                ShareGroupState.keyOf(cursor),
+                tracked.stream().mapToLong(message -> message.stored.getOffset()).reduce(cursor.getPosition(), Math::min),
+                cursor.getPosition(),
+                tracked.size(),
+                tracked.stream().filter(message -> message.status() == Status.LEASED).count(),
+                tracked.stream().filter(message -> message.status() == Status.DELAYED).count(),
+                cursor.getDeadLettered(),
+                cursor.getLost());
+    }
+}

@@ -1,0 +1,179 @@
+package io.millrace.broker.coordinator.share.state;
+
+import io.millrace.broker.coordinator.format.StoredShareGroup;
+import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.broker.coordinator.runtime.Decision;
+import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.error.ApiError;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+
+/**
+ * The share groups of one partition of {@code __shares} (KIP-932). Pass the log to {@link #replay}, and call
+ * {@link #start} before any other method. Not thread-safe, except for {@link #load}.
+ */
+public final class ShareStateMachine implements CoordinatorStateMachine<ShareCommand, ShareRecord, ShareReply> {
+    /** The totals over all groups. */
+    public record Load(int tracked, int leased, int pausedGroups) {}
+
+    private final NavigableMap<String, ShareGroup> groups = new TreeMap<>();
+    private final ShareContext context;
+    private final int brokerId;
+    /** The wall clock minus the monotonic clock at the start. Later jumps of the wall clock have no effect. */
+    private long wallOffsetMillis;
+
+    private LongPredicate isDeleted = topicId -> false;
+    private volatile Load load = new Load(0, 0, 0);
+
+    public ShareStateMachine(ShareLimits limits, int brokerId) {
+        this.context = new ShareContext(limits);
+        this.brokerId = brokerId;
+    }
+
+    public void replay(ShareRecord record) {
+        if (record.value().hasTombstone()) {
+            groups.remove(record.group());
+        } else {
+            groups.computeIfAbsent(record.group(), name -> new ShareGroup(name, context)).state.apply(record.value());
+        }
+    }
+
+    /** @param wallMillis the wall clock at {@code nowMillis}, for retry delays and times to live */
+    public void start(long nowMillis, long wallMillis) {
+        wallOffsetMillis = wallMillis - nowMillis;
+        context.nowMillis = wallMillis;
+    }
+
+    /** Returns the totals after the latest event. Thread-safe. */
+    public Load load() {
+        return load;
+    }
+
+    @Override
+    public Decision<ShareRecord, ShareReply> handle(ShareCommand command, long nowMillis) {
+        context.nowMillis = nowMillis + wallOffsetMillis;
+        context.deferral = Optional.empty();
+        ShareReply reply = dispatch(command);
+        return new Decision<>(takeChange(), reply, context.deferral);
+    }
+
+    private ShareReply dispatch(ShareCommand command) {
+        if (command instanceof ShareCommand.ListGroups) {
+            return new ShareReply.Listed(groups.values().stream().map(ShareGroup::summary).toList());
+        } else if (command instanceof ShareCommand.Scanned) {
+            context.scansInFlight--;
+        } else if (command instanceof ShareCommand.Alter alter) {
+            Optional<ApiError> error = ShareSettings.validate(alter.changes(), alter.reset());
+            if (error.isPresent()) {
+                return new ShareReply.Rejected(error.get());
+            }
+        }
+        ShareGroup group = groups.get(command.group());
+        if (group == null) {
+            return create(command);
+        } else if (command instanceof ShareCommand.Delete) {
+            return delete(group);
+        } else if (group.state.damaged) {
+            return new ShareReply.Rejected(new ApiError.CoordinatorUnavailable(
+                    "the stored state of the share group is damaged; delete it with `millrace queue delete`"));
+        }
+        group.expire();
+        ShareReply reply = group.handle(command, isDeleted, brokerId);
+        group.advance();
+        return reply;
+    }
+
+    private ShareReply create(ShareCommand command) {
+        String name = command.group();
+        String nonce = command instanceof ShareCommand.Heartbeat heartbeat
+                ? heartbeat.nonce()
+                : command instanceof ShareCommand.Alter alter ? alter.nonce() : null;
+        if (nonce == null || name.isEmpty()) {
+            return new ShareReply.Rejected(new ApiError.UnknownGroup(name));
+        } else if (groups.size() >= context.limits.groupsMax()) {
+            return new ShareReply.Rejected(new ApiError.TooManyGroups(name, context.limits.groupsMax()));
+        }
+        ShareGroup group = new ShareGroup(name, context);
+        groups.put(name, group);
+        group.state.write(StoredShareGroup.newBuilder().setWriter("share/" + nonce + "/" + context.nowMillis));
+        return dispatch(command);
+    }
+
+    private ShareReply delete(ShareGroup group) {
+        if (!group.state.damaged && group.consumerCount() > 0) {
+            return new ShareReply.Rejected(new ApiError.GroupNotEmpty(group.state.name, group.consumerCount()));
+        }
+        ShareRecord tombstone = new ShareRecord(group.state.name, ShareGroupState.newRecord().setTombstone(true).build());
+        replay(tombstone);
+        context.records.add(tombstone);
+        return new ShareReply.Done();
+    }
+
+    @Override
+    public StateChange<ShareRecord, ShareReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
+        context.nowMillis = nowMillis + wallOffsetMillis;
+        Set<Long> existing = metadata.topics().values().stream().map(TopicMetadata::id).collect(Collectors.toSet());
+        // A topic's id is the index at which it was created, so a higher one is a topic that is not known yet.
+        isDeleted = topicId -> topicId <= metadata.appliedIndex() && !existing.contains(topicId);
+        for (ShareGroup group : groups.values()) {
+            if (!group.state.damaged) {
+                group.removeDeletedTopics(isDeleted);
+                group.advance();
+            }
+        }
+        return takeChange();
+    }
+
+    @Override
+    public OptionalLong nextDeadlineMillis() {
+        return groups.values().stream()
+                .mapToLong(ShareGroup::nextDeadlineMillis)
+                .filter(millis -> millis != Long.MAX_VALUE)
+                .map(millis -> millis - wallOffsetMillis)
+                .min();
+    }
+
+    @Override
+    public StateChange<ShareRecord, ShareReply> expire(long nowMillis) {
+        context.nowMillis = nowMillis + wallOffsetMillis;
+        for (ShareGroup group : groups.values()) {
+            if (group.nextDeadlineMillis() <= context.nowMillis) {
+                group.expire();
+                group.advance();
+            }
+        }
+        return takeChange();
+    }
+
+    @Override
+    public Optional<String> keyAfter(String key) {
+        return Optional.ofNullable(groups.higherKey(key));
+    }
+
+    @Override
+    public List<ShareRecord> snapshot(String key) {
+        ShareGroup group = groups.get(key);
+        return group == null ? List.of() : group.state.snapshot();
+    }
+
+    private StateChange<ShareRecord, ShareReply> takeChange() {
+        int leased = 0;
+        int paused = 0;
+        context.tracked = 0;
+        for (ShareGroup group : groups.values()) {
+            context.tracked += group.state.messages.size();
+            leased += group.state.index().leased().size();
+            paused += group.state.header.getPaused() ? 1 : 0;
+        }
+        load = new Load(context.tracked, leased, paused);
+        return context.takeChange();
+    }
+}

@@ -1,0 +1,47 @@
+package io.millrace.broker.coordinator.share.state;
+
+import io.millrace.broker.coordinator.format.StoredDelivery;
+import io.millrace.broker.coordinator.format.StoredShareMessage;
+import io.millrace.broker.routing.PartitionKey;
+
+/** An unfinished message of a group, without its payload. Ordered by sequence. */
+final class TrackedMessage implements Comparable<TrackedMessage> {
+    /** The constant fields. Its own delivery state is outdated. */
+    final StoredShareMessage stored;
+
+    StoredDelivery delivery;
+    /** When the lease, the delay or the time to live ends. {@link MessageIndex} maintains it. */
+    long dueMillis = Long.MAX_VALUE;
+
+    TrackedMessage(StoredShareMessage stored) {
+        this.stored = stored;
+        this.delivery = stored.getDelivery();
+    }
+
+    long sequence() {
+        return stored.getSequence();
+    }
+
+    StoredDelivery.Status status() {
+        return delivery.getStatus();
+    }
+
+    PartitionKey partition() {
+        return new PartitionKey(stored.getTopicId(), stored.getPartition());
+    }
+
+    MessageLocation location() {
+        return new MessageLocation(
+                partition(), stored.getOffset(), stored.getDeadLetterTopicId(), stored.getDeadLetterOffset());
+    }
+
+    /** Returns a new delivery state that keeps only the count. */
+    StoredDelivery.Builder next(StoredDelivery.Status status) {
+        return StoredDelivery.newBuilder().setStatus(status).setCount(delivery.getCount());
+    }
+
+    @Override
+    public int compareTo(TrackedMessage other) {
+        return Long.compare(sequence(), other.sequence());
+    }
+}
