@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.transaction.simulation;
 
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.broker.routing.PartitionKey;
@@ -57,6 +58,7 @@ final class SimulatedPartition {
 
     final PartitionKey key;
     private final SimulatedNetwork network;
+    private final TransactionBug bug;
     private final TransactionChecker checker;
     private final List<Replica> replicas = List.of(new Replica(), new Replica(), new Replica());
     private final Deque<Entry> proposed = new ArrayDeque<>();
@@ -74,9 +76,10 @@ final class SimulatedPartition {
     private long position;
     int truncations;
 
-    SimulatedPartition(PartitionKey key, SimulatedNetwork network, TransactionChecker checker, int failoverMillis) {
+    SimulatedPartition(PartitionKey key, SimulatedNetwork network, TransactionBug bug, TransactionChecker checker, int failoverMillis) {
         this.key = key;
         this.network = network;
+        this.bug = bug;
         this.checker = checker;
         network.faultEvery(failoverMillis, this::stallAndElect);
         network.faultEvery(600, () -> restart(network.pick(replicas)));
@@ -96,14 +99,14 @@ final class SimulatedPartition {
         RecordBatches.assignOffsets(bytes, 0, bytes.length, nextOffset, (int) term);
         RecordBatch batch = RecordBatch.at(Bytes.wrap(bytes), 0);
         WriteVerdict verdict =
-                decide(batch, network.bug == TransactionBug.ACCEPTS_LATE_WRITES ? Long.MAX_VALUE : transactionNumber);
+                decide(batch, bug == TransactionBug.ACCEPTS_LATE_WRITES ? Long.MAX_VALUE : transactionNumber);
         network.trace(key, batch.isControl() ? TransactionMarker.of(batch) : batch, transactionNumber, verdict);
         if (verdict instanceof WriteVerdict.Rejected) {
             respond.accept(false);
         } else if (verdict instanceof WriteVerdict.AlreadyWritten original
-                && !(batch.isControl() && network.bug == TransactionBug.APPENDS_LATE_MARKERS)) {
+                && !(batch.isControl() && bug == TransactionBug.APPENDS_LATE_MARKERS)) {
             waiting.add(new Waiter(
-                    network.bug == TransactionBug.ACKNOWLEDGES_UNCOMMITTED_DUPLICATES ? -1 : original.awaitedOffset(),
+                    bug == TransactionBug.ACKNOWLEDGES_UNCOMMITTED_DUPLICATES ? -1 : original.awaitedOffset(),
                     respond));
             respondToCommitted();
         } else {
@@ -239,7 +242,7 @@ final class SimulatedPartition {
         if (network.chance(0.2)) {
             replica.state.advanceLogStartOffset(network.random.nextLong(Math.min(position, replica.stableOffset) + 1));
         }
-        replica.snapshot = (network.bug == TransactionBug.FORGETS_TRANSACTIONS_IN_SNAPSHOTS
+        replica.snapshot = (bug == TransactionBug.FORGETS_TRANSACTIONS_IN_SNAPSHOTS
                         ? new ProducerState(Optional.empty())
                         : replica.state.committedCopy())
                 .toBytes();
@@ -289,7 +292,7 @@ final class SimulatedPartition {
         LogSlice slice = LogSlice.of(Payload.wrap(joined.array()));
         LogSlice visible = CommittedBatches.filter(
                 slice,
-                network.bug == TransactionBug.READS_PAST_STABLE_OFFSET ? Long.MAX_VALUE : replica.stableOffset,
+                bug == TransactionBug.READS_PAST_STABLE_OFFSET ? Long.MAX_VALUE : replica.stableOffset,
                 replica.state.transactions().aborted(from, slice.nextOffset()));
         if (!visible.isEmpty()) {
             consume(from, visible);

@@ -1,9 +1,10 @@
 package io.millrace.broker.coordinator.transaction.simulation;
 
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.broker.coordinator.transaction.simulation.SimulatedNetwork.Delivery;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork.Delivery;
 import io.millrace.broker.coordinator.transaction.state.Participants;
 import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.broker.coordinator.transaction.state.TransactionCommand;
@@ -131,7 +132,7 @@ final class SimulatedProducer {
 
     private void fetchPosition() {
         var fetch = new GroupCommand.FetchOffsets(
-                TransactionSimulation.GROUP, "", 0, network.bug != TransactionBug.READS_OFFSETS_WHEN_DEPOSED);
+                TransactionSimulation.GROUP, "", 0, cluster.bug != TransactionBug.READS_OFFSETS_WHEN_DEPOSED);
         network.<GroupReply>callUntilDone(respond -> cluster.groups.read(fetch, respond), reply -> {
             GroupReply.Offsets offsets = (GroupReply.Offsets) reply;
             position = offsets.offsets().stream()

@@ -1,5 +1,8 @@
 package io.millrace.broker.coordinator.transaction.simulation;
 
+import io.millrace.broker.coordinator.simulation.RuntimeBug;
+import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.group.GroupCoordinator;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
@@ -44,6 +47,7 @@ final class TransactionSimulation {
     private static final List<String> IDS = List.of("a", "b", "c");
 
     final SimulatedNetwork network;
+    final TransactionBug bug;
     final TransactionChecker checker = new TransactionChecker();
     final SimulatedCoordinator<TransactionCommand, TransactionRecord, TransactionReply> transactions;
     final SimulatedCoordinator<GroupCommand, CoordinatorRecord, GroupReply> groups;
@@ -57,7 +61,8 @@ final class TransactionSimulation {
     int timeouts;
 
     TransactionSimulation(long seed, TransactionBug bug) {
-        network = new SimulatedNetwork(seed, bug);
+        network = new SimulatedNetwork(seed);
+        this.bug = bug;
         boolean inGroups = bug == TransactionBug.FORGETS_PENDING_OFFSETS_IN_CHECKPOINTS;
         transactions = new SimulatedCoordinator<>(
                 network,
@@ -66,7 +71,7 @@ final class TransactionSimulation {
                         1,
                         () -> 1_000_000 + network.nowMillis() + network.random.nextInt(400), // brokers' clocks differ
                         outcome -> {}),
-                inGroups ? TransactionBug.NONE : bug,
+                inRuntime(inGroups ? TransactionBug.NONE : bug),
                 this::perform,
                 record -> {});
         groups = new SimulatedCoordinator<>(
@@ -75,7 +80,7 @@ final class TransactionSimulation {
                         new GroupStateMachine.Limits(10, 10, 600_000, 0),
                         AssignorRegistry.builtIn(),
                         Authorizer.ALLOW_ALL),
-                inGroups ? bug : TransactionBug.NONE,
+                inRuntime(inGroups ? bug : TransactionBug.NONE),
                 (effect, result) -> {},
                 record -> {
                     if (record instanceof CoordinatorRecord.OffsetRecord offset) {
@@ -112,7 +117,7 @@ final class TransactionSimulation {
 
     private void start() {
         for (int i = 0; i < 3; i++) {
-            partitions.add(new SimulatedPartition(new PartitionKey(1, i), network, checker, faultInterval()));
+            partitions.add(new SimulatedPartition(new PartitionKey(1, i), network, bug, checker, faultInterval()));
         }
         transactions.start(
                 IDS.stream()
@@ -179,7 +184,7 @@ final class TransactionSimulation {
     /** Sends pending offsets to the group coordinator, and responds with whether it accepted them. */
     void commitOffsets(GroupCommand.TransactionalCommit request, Consumer<Boolean> respond) {
         groups.handle(request, reply -> {
-            if (reply instanceof GroupReply.Rejected && network.bug == TransactionBug.ACCEPTS_LATE_OFFSETS) {
+            if (reply instanceof GroupReply.Rejected && bug == TransactionBug.ACCEPTS_LATE_OFFSETS) {
                 commitOffsets(
                         new GroupCommand.TransactionalCommit(
                                 request.commit(),
@@ -260,5 +265,15 @@ final class TransactionSimulation {
 
     long count(TransactionChecker.Outcome outcome) {
         return IDS.stream().mapToLong(id -> checker.count(id, outcome)).sum();
+    }
+
+    private static <R> RuntimeBug<R> inRuntime(TransactionBug bug) {
+        return new RuntimeBug<>(
+                bug == TransactionBug.RESPONDS_BEFORE_COMMIT,
+                bug == TransactionBug.SENDS_MARKERS_BEFORE_COMMIT,
+                bug == TransactionBug.FORGETS_MARKERS_IN_FAILOVER,
+                bug == TransactionBug.IGNORES_TIMEOUTS,
+                record -> bug == TransactionBug.REPORTS_ORPHANS_WHEN_DEPOSED && record instanceof TransactionRecord.Barrier,
+                record -> bug == TransactionBug.FORGETS_PENDING_OFFSETS_IN_CHECKPOINTS && record instanceof CoordinatorRecord.PendingOffset);
     }
 }

@@ -1,4 +1,4 @@
-package io.millrace.broker.coordinator.transaction.simulation;
+package io.millrace.broker.coordinator.simulation;
 
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * A production state machine and its record codec, on a model of the coordinator runtime. Writes commit in order after
  * a delay, and a failover loses a suffix of them. A deposed coordinator runs on for a while, but commits nothing.
  */
-final class SimulatedCoordinator<C, R, P> {
+public final class SimulatedCoordinator<C, R, P> {
     private record Stored(String key, Bytes value) {}
 
     private record Write<R>(List<R> records, boolean isCheckpoint, Runnable afterCommit) {}
@@ -44,7 +44,7 @@ final class SimulatedCoordinator<C, R, P> {
 
     private final SimulatedNetwork network;
     private final CoordinatorType<C, R, P> type;
-    private final TransactionBug bug;
+    private final RuntimeBug<R> bug;
     private final BiConsumer<Effect, Consumer<C>> effects;
     private final Consumer<R> onCommitted;
     private final List<Stored> log = new ArrayList<>();
@@ -52,17 +52,17 @@ final class SimulatedCoordinator<C, R, P> {
     private @Nullable Leader deposed;
     private double strayWriteRate;
     private int truncated;
-    int failovers;
+    public int failovers;
 
     /**
      * @param bug the bug that applies to this coordinator
      * @param effects starts an effect, and reports its result as a command
      * @param onCommitted receives the committed records, except those of checkpoints
      */
-    SimulatedCoordinator(
+    public SimulatedCoordinator(
             SimulatedNetwork network,
             CoordinatorType<C, R, P> type,
-            TransactionBug bug,
+            RuntimeBug<R> bug,
             BiConsumer<Effect, Consumer<C>> effects,
             Consumer<R> onCommitted) {
         this.network = network;
@@ -72,7 +72,7 @@ final class SimulatedCoordinator<C, R, P> {
         this.onCommitted = onCommitted;
     }
 
-    void start(List<R> initial, int failoverMillis) {
+    public void start(List<R> initial, int failoverMillis) {
         initial.forEach(this::store);
         load();
         network.faultEvery(failoverMillis, this::failOver);
@@ -81,12 +81,12 @@ final class SimulatedCoordinator<C, R, P> {
     }
 
     /** Handles a command, unless no coordinator is loaded. */
-    void handle(C command, Consumer<P> respond) {
+    public void handle(C command, Consumer<P> respond) {
         route(command, respond, strayWriteRate);
     }
 
     /** Like {@link #handle}. A deposed coordinator gets more reads, because its first write stops its responses. */
-    void read(C command, Consumer<P> respond) {
+    public void read(C command, Consumer<P> respond) {
         route(command, respond, 0.5);
     }
 
@@ -120,26 +120,25 @@ final class SimulatedCoordinator<C, R, P> {
     }
 
     private void respond(Leader target, Consumer<P> respond, P reply) {
-        afterCommit(target, TransactionBug.RESPONDS_BEFORE_COMMIT, () -> respond.accept(reply));
+        afterCommit(target, bug.respondsBeforeCommit(), () -> respond.accept(reply));
     }
 
     private void apply(Leader target, StateChange<R, P> change) {
-        boolean skipsBarrier = bug == TransactionBug.REPORTS_ORPHANS_WHEN_DEPOSED
-                && change.records().stream().allMatch(TransactionRecord.Barrier.class::isInstance);
-        if (!change.records().isEmpty() && !skipsBarrier) {
-            write(target, new Write<>(change.records(), false, () -> {}));
+        List<R> records = change.records().stream().filter(bug.omitsFromLog().negate()).toList();
+        if (!records.isEmpty()) {
+            write(target, new Write<>(records, false, () -> {}));
         }
         change.completions().forEach(done -> complete(target, done.waitKey(), done.reply()));
         for (Effect effect : change.effects()) {
             afterCommit(
                     target,
-                    TransactionBug.SENDS_MARKERS_BEFORE_COMMIT,
+                    bug.startsEffectsBeforeCommit(),
                     () -> effects.accept(effect, result -> handle(target, result, reply -> {})));
         }
     }
 
-    private void afterCommit(Leader target, TransactionBug skipsWait, Runnable action) {
-        if (target.uncommitted.isEmpty() || bug == skipsWait) {
+    private void afterCommit(Leader target, boolean skipsWait, Runnable action) {
+        if (target.uncommitted.isEmpty() || skipsWait) {
             action.run();
         } else {
             write(target, new Write<>(List.of(), false, action));
@@ -174,7 +173,7 @@ final class SimulatedCoordinator<C, R, P> {
     private void expire() {
         Leader target = leader;
         if (target != null
-                && bug != TransactionBug.IGNORES_TIMEOUTS
+                && !bug.ignoresDeadlines()
                 && target.machine.nextDeadlineMillis().orElse(Long.MAX_VALUE) <= network.nowMillis()) {
             StateChange<R, P> change = target.machine.expire(network.nowMillis());
             network.trace(type.topic(), "expires", change.records());
@@ -191,8 +190,7 @@ final class SimulatedCoordinator<C, R, P> {
         int start = truncated + log.size();
         for (var key = target.machine.keyAfter(""); key.isPresent(); key = target.machine.keyAfter(key.get())) {
             for (R record : target.machine.snapshot(key.get())) {
-                if (bug != TransactionBug.FORGETS_PENDING_OFFSETS_IN_CHECKPOINTS
-                        || !(record instanceof CoordinatorRecord.PendingOffset)) {
+                if (!bug.omitsFromCheckpoints().test(record)) {
                     write(target, new Write<>(List.of(record), true, () -> {}));
                 }
             }
@@ -233,13 +231,13 @@ final class SimulatedCoordinator<C, R, P> {
         StateChange<R, P> resumed = next.machine.metadataChanged(ClusterMetadata.EMPTY, network.nowMillis());
         apply(
                 next,
-                bug == TransactionBug.FORGETS_MARKERS_IN_FAILOVER
+                bug.forgetsEffectsInFailover()
                         ? new StateChange<>(resumed.records(), resumed.completions())
                         : resumed);
     }
 
     /** Returns the current coordinator's reply to a command, outside the network. */
-    P inspect(C command) {
+    public P inspect(C command) {
         return Objects.requireNonNull(leader)
                 .machine
                 .handle(command, network.nowMillis())

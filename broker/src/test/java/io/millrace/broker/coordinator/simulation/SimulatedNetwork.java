@@ -1,4 +1,4 @@
-package io.millrace.broker.coordinator.transaction.simulation;
+package io.millrace.broker.coordinator.simulation;
 
 import java.util.ArrayDeque;
 import java.util.Comparator;
@@ -10,13 +10,13 @@ import java.util.Random;
 import java.util.function.Consumer;
 
 /** The virtual time, the only source of randomness, and a network that loses, delays and duplicates messages. */
-final class SimulatedNetwork {
-    static final int REQUEST_TIMEOUT_MILLIS = 250;
-    static final int DELAY_MILLIS_MAX = 1_500;
+public final class SimulatedNetwork {
+    public static final int REQUEST_TIMEOUT_MILLIS = 250;
+    public static final int DELAY_MILLIS_MAX = 1_500;
     private static final int TRACE_LINES = 150;
 
     /** What may happen to a request, apart from its loss. */
-    enum Delivery {
+    public enum Delivery {
         /** It may arrive twice, and long after its sender has given up. */
         REPEATED,
         /** It may arrive long after its sender has given up. */
@@ -29,8 +29,8 @@ final class SimulatedNetwork {
 
     private record TraceLine(long atMillis, List<Object> parts) {}
 
-    final Random random;
-    final TransactionBug bug;
+    public final Random random;
+    
     private final PriorityQueue<Event> events =
             new PriorityQueue<>(Comparator.comparingLong(Event::atMillis).thenComparingLong(Event::order));
     private final Deque<TraceLine> trace = new ArrayDeque<>();
@@ -39,44 +39,44 @@ final class SimulatedNetwork {
     private long nowMillis;
     private long scheduled;
 
-    SimulatedNetwork(long seed, TransactionBug bug) {
+    public SimulatedNetwork(long seed) {
         this.random = new Random(new Random(seed).nextLong()); // similar seeds would start with similar values
-        this.bug = bug;
+        
         this.faultRate = pick(List.of(0.005, 0.02, 0.06));
     }
 
-    long nowMillis() {
+    public long nowMillis() {
         return nowMillis;
     }
 
-    boolean chance(double probability) {
+    public boolean chance(double probability) {
         return random.nextDouble() < probability;
     }
 
     /** Like {@link #chance}, but false once the faults have healed. */
-    boolean fault(double probability) {
+    public boolean fault(double probability) {
         return !healed && chance(probability);
     }
 
-    <T> T pick(List<T> choices) {
+    public <T> T pick(List<T> choices) {
         return choices.get(random.nextInt(choices.size()));
     }
 
-    void heal() {
+    public void heal() {
         healed = true;
     }
 
-    void after(long delayMillis, Runnable action) {
+    public void after(long delayMillis, Runnable action) {
         events.add(new Event(nowMillis + delayMillis, scheduled++, action));
     }
 
     /** Runs an action after a random delay below the limit. */
-    void within(int millis, Runnable action) {
+    public void within(int millis, Runnable action) {
         after(random.nextInt(millis), action);
     }
 
     /** Runs an action for ever, at random intervals with this mean. */
-    void every(int meanMillis, Runnable action) {
+    public void every(int meanMillis, Runnable action) {
         within(2 * meanMillis, () -> {
             action.run();
             every(meanMillis, action);
@@ -84,7 +84,7 @@ final class SimulatedNetwork {
     }
 
     /** Like {@link #every}, until the faults heal. */
-    void faultEvery(int meanMillis, Runnable action) {
+    public void faultEvery(int meanMillis, Runnable action) {
         every(meanMillis, () -> {
             if (!healed) {
                 action.run();
@@ -92,7 +92,7 @@ final class SimulatedNetwork {
         });
     }
 
-    void runFor(long millis) {
+    public void runFor(long millis) {
         long end = nowMillis + millis;
         while (!events.isEmpty() && events.element().atMillis() <= end) {
             Event next = events.remove();
@@ -103,7 +103,7 @@ final class SimulatedNetwork {
     }
 
     /** Sends a request. The caller gets one result: the first response, or empty after a timeout. */
-    <T> void call(Delivery delivery, Consumer<Consumer<T>> server, Consumer<Optional<T>> caller) {
+    public <T> void call(Delivery delivery, Consumer<Consumer<T>> server, Consumer<Optional<T>> caller) {
         boolean[] done = {false};
         Consumer<Optional<T>> finish = result -> {
             if (!done[0]) {
@@ -124,7 +124,7 @@ final class SimulatedNetwork {
     }
 
     /** Repeats a request until it gets a response. */
-    <T> void callUntilDone(Consumer<Consumer<T>> server, Consumer<T> caller) {
+    public <T> void callUntilDone(Consumer<Consumer<T>> server, Consumer<T> caller) {
         call(Delivery.REPEATED, server, result -> result.ifPresentOrElse(caller, () -> callUntilDone(server, caller)));
     }
 
@@ -135,14 +135,14 @@ final class SimulatedNetwork {
     }
 
     /** Adds immutable values to the trace. They are formatted only after a violation. */
-    void trace(Object... parts) {
+    public void trace(Object... parts) {
         if (trace.size() == TRACE_LINES) {
             trace.removeFirst();
         }
         trace.add(new TraceLine(nowMillis, List.of(parts)));
     }
 
-    List<String> lastEvents() {
+    public List<String> lastEvents() {
         return trace.stream().map(line -> line.atMillis() + " " + line.parts()).toList();
     }
 }

@@ -1,0 +1,250 @@
+package io.millrace.broker.coordinator.share;
+
+import io.millrace.broker.coordinator.format.StoredShareGroup;
+import io.millrace.broker.coordinator.format.StoredShareRecord;
+import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.coordinator.share.state.MessageLocation;
+import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.share.state.ShareEffect;
+import io.millrace.broker.coordinator.share.state.ShareLimits;
+import io.millrace.broker.coordinator.share.state.ShareRecord;
+import io.millrace.broker.coordinator.share.state.ShareReply;
+import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
+import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
+import io.millrace.broker.coordinator.simulation.RuntimeBug;
+import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
+
+/**
+ * A share group under failovers, checkpoints and network faults, with consumers that fail, stall and die. The checks use
+ * only what the consumers and the dead-letter topic see.
+ */
+final class ShareSimulation {
+    private static final String GROUP = "g";
+    private static final long TOPIC = 5;
+    private static final int LEASE_MILLIS = 400;
+    private static final int RETRIES = 2;
+
+    enum Bug {
+        NONE,
+        RESPONDS_BEFORE_COMMIT,
+        WRITES_DEAD_LETTERS_BEFORE_COMMIT,
+        FORGETS_EFFECTS_IN_FAILOVER,
+        DOES_NOT_STORE_LEASES,
+        DOES_NOT_STORE_ACKNOWLEDGEMENTS,
+        DOES_NOT_STORE_WRITE_NUMBERS,
+        OMITS_MESSAGES_FROM_CHECKPOINTS,
+        IGNORES_KEYS
+    }
+
+    static final class Violation extends RuntimeException {
+        Violation(String message) {
+            super(message);
+        }
+    }
+
+    /** What is known about one message outside the coordinator. */
+    private static final class History {
+        final MessageLocation location;
+        final long key;
+        final boolean poison;
+        final Set<Integer> deliveryCounts = new HashSet<>();
+        boolean processed;
+        boolean acknowledged;
+        boolean deadLettered;
+        /** Since when it must not be leased, because it is finished or its successor was delivered. */
+        long closedAtMillis = Long.MAX_VALUE;
+
+        int latestCount;
+        long heldUntilMillis;
+
+        History(MessageLocation location, long key, boolean poison) {
+            this.location = location;
+            this.key = key;
+            this.poison = poison;
+        }
+    }
+
+    final SimulatedNetwork network;
+    final SimulatedCoordinator<ShareCommand, ShareRecord, ShareReply> coordinator;
+    int acknowledged;
+    int deadLetters;
+
+    private final Bug bug;
+    private final boolean ordered;
+    private final List<List<History>> partitions = List.of(new ArrayList<>(), new ArrayList<>());
+    private long lastWriteNumber = -1;
+
+    ShareSimulation(long seed, Bug bug) {
+        this.bug = bug;
+        this.network = new SimulatedNetwork(seed);
+        this.ordered = network.chance(0.7);
+        this.coordinator = new SimulatedCoordinator<>(
+                network,
+                new ShareCoordinator(
+                        new ShareLimits(1, 10, 10, 30, 30, 4, 8, 16),
+                        1,
+                        () -> 1_000_000 + network.nowMillis() + network.random.nextInt(400),
+                        (outcome, count) -> {}),
+                new RuntimeBug<>(
+                        bug == Bug.RESPONDS_BEFORE_COMMIT,
+                        bug == Bug.WRITES_DEAD_LETTERS_BEFORE_COMMIT,
+                        bug == Bug.FORGETS_EFFECTS_IN_FAILOVER,
+                        false,
+                        record -> isOmitted(record.value()),
+                        record -> bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS && record.value().hasMessages()),
+                this::perform,
+                record -> {});
+    }
+
+    private boolean isOmitted(StoredShareRecord record) {
+        Status status = record.getTransition().getDelivery().getStatus();
+        return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
+                || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
+                || (bug == Bug.DOES_NOT_STORE_WRITE_NUMBERS && record.hasGroup());
+    }
+
+    void run() {
+        StoredShareGroup.Builder group = StoredShareGroup.newBuilder()
+                .putOverrides("ordering", ordered ? "key" : "none")
+                .putOverrides("lease.ms", String.valueOf(LEASE_MILLIS))
+                .putOverrides("max.retries", String.valueOf(RETRIES))
+                .putOverrides("retry.backoff.ms", "20");
+        coordinator.start(List.of(new ShareRecord(GROUP, StoredShareRecord.newBuilder().setGroup(group).build())), 800);
+        network.faultEvery(40, this::produce);
+        for (String member : List.of("a", "b", "c")) {
+            var topics = List.of(new ShareCommand.SubscribedTopic("t", TOPIC, partitions.size()));
+            network.every(500, () -> coordinator.handle(new ShareCommand.Heartbeat(GROUP, member, "", topics, ""), reply -> {}));
+            acquire(member);
+        }
+        network.runFor(8_000);
+        network.heal();
+        network.runFor(20_000);
+        partitions.forEach(log -> log.forEach(message -> check(message.processed || message.deadLettered, message, "was lost")));
+        var described = (ShareReply.Described) coordinator.inspect(new ShareCommand.Describe(GROUP));
+        if (described.partitions().stream().anyMatch(partition -> partition.tracked() > 0)) {
+            throw new Violation("the group is stuck: " + described.partitions());
+        }
+    }
+
+    private void produce() {
+        int key = 1 + network.random.nextInt(8);
+        List<History> log = partitions.get(key % 2);
+        log.add(new History(new MessageLocation(new PartitionKey(TOPIC, key % 2), log.size()), key, network.chance(0.15)));
+    }
+
+    private void acquire(String member) {
+        long sentMillis = network.nowMillis();
+        var command = new ShareCommand.Acquire(GROUP, member, Set.of(TOPIC), Set.of(), 3, 1_000);
+        network.<ShareReply>call(SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command, respond), reply -> {
+            if (reply.orElse(null) instanceof ShareReply.Acquired acquired) {
+                acquired.leases().forEach(lease -> onDelivery(member, lease, sentMillis));
+            }
+            network.within(30, () -> acquire(member));
+        });
+    }
+
+    private void onDelivery(String member, ShareReply.Lease lease, long requestedMillis) {
+        History message = historyOf(lease.location());
+        int count = lease.deliveryCount();
+        check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
+        check(message.deliveryCounts.add(count) && count <= RETRIES + 1, message, "has a wrong delivery count");
+        if (count > message.latestCount) {
+            check(network.nowMillis() >= message.heldUntilMillis, message, "has two holders");
+            message.latestCount = count;
+            message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
+        }
+        for (History earlier : logOf(lease.location().partition()).subList(0, (int) lease.location().offset())) {
+            if (ordered && earlier.key == message.key) {
+                check(earlier.processed || earlier.deadLettered, message, "overtook an earlier message of its key");
+                close(earlier);
+            }
+        }
+        if (!network.fault(0.03)) {
+            network.within(network.fault(0.05) ? 3 * LEASE_MILLIS : 30, () -> settle(member, message, count));
+        }
+    }
+
+    private void settle(String member, History message, int count) {
+        boolean succeeds = !message.poison && network.chance(0.9);
+        Action action = succeeds ? Action.ACKNOWLEDGE : network.chance(0.2) ? Action.REJECT : Action.RELEASE;
+        message.processed |= succeeds;
+        message.heldUntilMillis = count == message.latestCount ? 0 : message.heldUntilMillis;
+        var command = new ShareCommand.Settle(GROUP, member, List.of(new ShareCommand.LeaseAction(
+                message.location.partition(), List.of(message.location.offset()), action, count, -1, "")));
+        network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
+            if (succeeds && ((ShareReply.Settled) reply).notLeased().get(0).isEmpty()) {
+                check(!message.deadLettered, message, "was acknowledged as a dead letter");
+                message.acknowledged = true;
+                acknowledged++;
+                close(message);
+            }
+        });
+    }
+
+    private void perform(Effect effect, Consumer<ShareCommand> done) {
+        if (effect instanceof ShareEffect.Scan scan) {
+            long startMillis = network.nowMillis();
+            network.<ShareCommand>callUntilDone(
+                    respond -> {
+                        ShareCommand.Scanned result = read(scan);
+                        if (result.nextOffset() > scan.offset() || network.nowMillis() > startMillis + scan.waitMillis()) {
+                            respond.accept(result);
+                        }
+                    },
+                    done);
+        } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
+            network.<ShareCommand>callUntilDone(respond -> respond.accept(append(write)), done);
+        }
+    }
+
+    private ShareCommand.Scanned read(ShareEffect.Scan scan) {
+        long from = Math.max(0, scan.offset());
+        var found = logOf(scan.partition()).stream()
+                .skip(from)
+                .limit(scan.offset() < 0 ? 0 : scan.recordsMax())
+                .map(it -> new ShareCommand.ScannedMessage(it.location, bug == Bug.IGNORES_KEYS ? 0 : it.key, 0, 10))
+                .toList();
+        return new ShareCommand.Scanned(GROUP, scan.id(), found, from + found.size(), 0);
+    }
+
+    /** Models the partition, which ignores a write unless its number is higher than all earlier ones. */
+    private ShareCommand append(ShareEffect.WriteDeadLetters write) {
+        if (write.write().number() > lastWriteNumber) {
+            lastWriteNumber = write.write().number();
+            for (ShareEffect.FailedMessage failed : write.messages()) {
+                History message = historyOf(failed.location());
+                check(!message.deadLettered && !message.acknowledged, message, "became a dead letter after it was finished");
+                message.deadLettered = true;
+                deadLetters++;
+                close(message);
+            }
+        }
+        return new ShareCommand.DeadLettersWritten(GROUP, write.id(), Set.of());
+    }
+
+    private void close(History message) {
+        message.closedAtMillis = Math.min(message.closedAtMillis, network.nowMillis());
+    }
+
+    private List<History> logOf(PartitionKey partition) {
+        return partitions.get(partition.partition());
+    }
+
+    private History historyOf(MessageLocation location) {
+        return logOf(location.partition()).get((int) location.offset());
+    }
+
+    private static void check(boolean condition, History message, String problem) {
+        if (!condition) {
+            throw new Violation(message.location + " " + problem);
+        }
+    }
+}

@@ -1,0 +1,284 @@
+package io.millrace.broker.coordinator.share.state;
+
+import io.millrace.broker.coordinator.format.StoredShareRecord;
+import io.millrace.broker.coordinator.runtime.Decision;
+import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.controller.metadata.ClusterMetadata;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
+
+/** Tests one group on one partition. Effects complete at once, except for scans at the end of the log. */
+class ShareStateMachineTest {
+    private static final PartitionKey PARTITION = new PartitionKey(5, 0);
+    private static final long DEAD_LETTER_TOPIC = 6;
+
+    private final List<ShareCommand.ScannedMessage> topic = new ArrayList<>();
+    private final List<ShareEffect.FailedMessage> deadLetters = new ArrayList<>();
+    private final List<ShareRecord> log = new ArrayList<>();
+    private final List<Effect> effects = new ArrayList<>();
+    private final List<StateChange.Completion<ShareReply>> completions = new ArrayList<>();
+    private ShareStateMachine machine = new ShareStateMachine(ShareLimits.DEFAULT, 1);
+    private long now = 1;
+    private long logStart;
+
+    @Test
+    void failingMessageBlocksOnlyItsKeyAndMemoryIsBounded() {
+        produce(1, 100_001);
+        produce(2, 1);
+        produce(1, 100_000);
+        join(Map.of("ordering", "key"));
+        assertThat(acquire("a", 10)).containsExactly(0L, 100_001L);
+        settle("a", Action.RELEASE, 0);
+        assertThat(acquire("b", 10)).isEmpty();
+        assertThat(machine.load().tracked()).isEqualTo(ShareLimits.DEFAULT.groupTrackedMax());
+        advance(1_000);
+        assertThat(acquire("b", 10)).containsExactly(0L);
+        settle("b", Action.ACKNOWLEDGE, 0);
+        assertThat(acquire("b", 10)).containsExactly(1L);
+    }
+
+    @Test
+    void retriesBackOffAcrossFailoversAndEndInOneDeadLetter() {
+        produce(1, 1);
+        join(Map.of());
+        for (long backoff : List.of(1_000, 2_000, 4_000)) {
+            assertThat(acquire("a", 1)).containsExactly(0L);
+            settle("a", Action.RELEASE, 0);
+            failOver();
+            advance(backoff - 1);
+            assertThat(acquire("a", 1)).isEmpty();
+            advance(1);
+        }
+        acquire("a", 1);
+        settle("a", Action.RELEASE, 0);
+        assertThat(deadLetters).extracting(ShareEffect.FailedMessage::retryCount).containsExactly(3);
+        assertThat(progress()).isEqualTo(new ShareReply.PartitionProgress(PARTITION, 1, 1, 0, 0, 0, 1, 0));
+        assertThat(ShareSettings.DEFAULT.backoffAfter(1_000)).isEqualTo(30_000);
+    }
+
+    @Test
+    void onlyTheHolderOfALiveLeaseCanAcknowledgeAndMayRepeatIt() {
+        produce(0, 2);
+        join(Map.of());
+        acquire("a", 2);
+        assertThat(settle("b", Action.ACKNOWLEDGE, 0)).isFalse();
+        advance(29_999);
+        assertThat(settle("a", Action.RENEW, 0)).isTrue();
+        advance(1);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 1)).isFalse();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        failOver();
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        assertThat(settle("b", Action.ACKNOWLEDGE, 0)).isFalse();
+    }
+
+    @Test
+    void leavingReturnsLeasesUncountedAndWakesAWaitingConsumer() {
+        produce(0, 1);
+        join(Map.of("max.retries", "1"));
+        acquire("a", 1);
+        assertThat(acquire("b", 1)).isEmpty();
+        assertThat(send(new ShareCommand.Delete("g"))).isEqualTo(new ShareReply.Rejected(new ApiError.GroupNotEmpty("g", 1)));
+        completions.clear();
+        send(new ShareCommand.Leave("g", "a"));
+        assertThat(completions).hasSize(1);
+        assertThat(acquire("b", 1)).containsExactly(0L);
+        settle("b", Action.RELEASE, 0);
+        assertThat(deadLetters).isEmpty();
+        send(new ShareCommand.Delete("g"));
+        failOver();
+        assertThat(machine.keyAfter("")).isEmpty();
+    }
+
+    @Test
+    void timeToLiveExpiresWaitingMessagesButNotLeasedOnes() {
+        produce(1, 3);
+        join(Map.of("ordering", "key", "ttl.ms", "500"));
+        acquire("a", 1);
+        advance(499);
+        assertThat(deadLetters).isEmpty();
+        advance(1);
+        assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(1L, 2L);
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+    }
+
+    @Test
+    void circuitBreakerKeepsAnOutageFromDrainingTheTopic() {
+        produce(0, 100);
+        join(Map.of("circuit.breaker.failure.percent", "90", "max.retries", "1"));
+        acquire("a", 30).forEach(offset -> settle("a", Action.RELEASE, offset));
+        assertThat(acquire("a", 30)).isEmpty();
+        failOver();
+        for (int i = 0; i < 50; i++) {
+            advance(30_000);
+            List<Long> probe = acquire("a", 30);
+            assertThat(probe).hasSize(1);
+            settle("a", i < 49 ? Action.RELEASE : Action.ACKNOWLEDGE, probe.get(0));
+        }
+        assertThat(deadLetters).isEmpty();
+        advance(90_000);
+        assertThat(acquire("a", 100)).hasSize(99);
+    }
+
+    @Test
+    void messagesThatRetentionOvertakesAreCounted() {
+        produce(1, 5);
+        join(Map.of("ordering", "key"));
+        acquire("a", 1);
+        produce(1, 5);
+        logStart = 8;
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+        assertThat(acquire("a", 1)).containsExactly(8L);
+        assertThat(progress().lost()).isEqualTo(7);
+    }
+
+    @Test
+    void redriveSkipsPurgedLettersHappensOnceAndWaitsForItsKey() {
+        produce(1, 3);
+        join(Map.of("ordering", "key"));
+        settle("a", Action.REJECT, acquire("a", 1).get(0));
+        send(new ShareCommand.ResolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, false));
+        settle("a", Action.REJECT, acquire("a", 1).get(0));
+        acquire("a", 1);
+        for (int i = 0; i < 2; i++) {
+            send(new ShareCommand.ResolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 2, true));
+            failOver();
+        }
+        assertThat(acquire("b", 5)).isEmpty();
+        settle("a", Action.ACKNOWLEDGE, 2);
+        assertThat(acquire("b", 5)).containsExactly(1L);
+        settle("b", Action.ACKNOWLEDGE, 1);
+        assertThat(progress().tracked()).isZero();
+    }
+
+    @Test
+    void groupCanStartAtTheEndAndForgetsADeletedTopic() {
+        produce(0, 2);
+        join(Map.of("auto.offset.reset", "latest"));
+        assertThat(completions).extracting(StateChange.Completion::reply).containsExactly(new ShareReply.Joined(true, 30_000));
+        produce(0, 1);
+        assertThat(acquire("a", 5)).containsExactly(2L);
+        collect(machine.metadataChanged(
+                new ClusterMetadata(Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), 9), now));
+        join(Map.of());
+        failOver();
+        assertThat(((ShareReply.Described) send(new ShareCommand.Describe("g"))).partitions()).isEmpty();
+        assertThat(machine.load().tracked()).isZero();
+    }
+
+    @Test
+    void invalidSettingsCreateNoGroup() {
+        for (var bad : List.of(Map.of("lease", "1"), Map.of("lease.ms", "99"), Map.of("ttl.ms", "1h"), Map.of("ordering", ""))) {
+            assertThat(send(new ShareCommand.Alter("g", bad, List.of(), "n"))).isInstanceOf(ShareReply.Rejected.class);
+        }
+        assertThat(log).isEmpty();
+    }
+
+    @Test
+    void damagedGroupRejectsRequestsUntilItIsDeleted() {
+        join(Map.of());
+        log.add(new ShareRecord("g", StoredShareRecord.newBuilder().setDamaged(true).build()));
+        failOver();
+        assertThat(send(new ShareCommand.Describe("g"))).isInstanceOf(ShareReply.Rejected.class);
+        send(new ShareCommand.Delete("g"));
+        join(Map.of());
+        assertThat(progress().startOffset()).isZero();
+    }
+
+    private void produce(long key, int count) {
+        for (int i = 0; i < count; i++) {
+            topic.add(new ShareCommand.ScannedMessage(new MessageLocation(PARTITION, topic.size()), key, now, 1));
+        }
+    }
+
+    private void join(Map<String, String> settings) {
+        send(new ShareCommand.Alter("g", settings, List.of(), "n"));
+        send(new ShareCommand.Heartbeat("g", "a", "", List.of(new ShareCommand.SubscribedTopic("t", 5, 1)), "n"));
+    }
+
+    /** Sends a second request if the first only starts the scans. */
+    private List<Long> acquire(String member, int count) {
+        List<ShareReply.Lease> leases = List.of();
+        for (int i = 0; i < 2 && leases.isEmpty(); i++) {
+            leases = ((ShareReply.Acquired) send(new ShareCommand.Acquire("g", member, Set.of(5L), Set.of(), count, 1_000))).leases();
+        }
+        return leases.stream().map(lease -> lease.location().offset()).toList();
+    }
+
+    private boolean settle(String member, Action action, long offset) {
+        var actions = List.of(new ShareCommand.LeaseAction(PARTITION, List.of(offset), action));
+        return ((ShareReply.Settled) send(new ShareCommand.Settle("g", member, actions))).notLeased().get(0).isEmpty();
+    }
+
+    private ShareReply.PartitionProgress progress() {
+        return ((ShareReply.Described) send(new ShareCommand.Describe("g"))).partitions().get(0);
+    }
+
+    private void advance(long millis) {
+        now += millis;
+        if (machine.nextDeadlineMillis().orElseThrow() <= now) {
+            collect(machine.expire(now));
+        }
+    }
+
+    private void failOver() {
+        effects.clear();
+        machine = new ShareStateMachine(ShareLimits.DEFAULT, 1);
+        log.forEach(machine::replay);
+        machine.start(now, now);
+        collect(machine.metadataChanged(ClusterMetadata.EMPTY, now));
+    }
+
+    private ShareReply send(ShareCommand command) {
+        Decision<ShareRecord, ShareReply> decision = machine.handle(command, now);
+        collect(decision.change());
+        return decision.reply();
+    }
+
+    private void collect(StateChange<ShareRecord, ShareReply> change) {
+        log.addAll(change.records());
+        completions.addAll(change.completions());
+        effects.addAll(change.effects());
+        List<Effect> pending = List.copyOf(effects);
+        effects.clear();
+        for (Effect effect : pending) {
+            if (effect instanceof ShareEffect.WriteDeadLetters write) {
+                deadLetters.addAll(write.messages());
+                send(new ShareCommand.DeadLettersWritten("g", write.id(), Set.of()));
+            } else if (effect instanceof ShareEffect.Scan scan) {
+                scan(scan);
+            }
+        }
+    }
+
+    private void scan(ShareEffect.Scan scan) {
+        List<ShareCommand.ScannedMessage> source = scan.redrivenTopicId() == 0
+                ? topic
+                : IntStream.range(0, deadLetters.size())
+                        .mapToObj(i -> new MessageLocation(PARTITION, deadLetters.get(i).location().offset(), DEAD_LETTER_TOPIC, i))
+                        .map(location -> new ShareCommand.ScannedMessage(location, 1, now, 1))
+                        .toList();
+        int from = scan.offset() == ShareEffect.LATEST ? source.size() : (int) Math.max(logStart, scan.offset());
+        int to = scan.offset() < 0 ? from : Math.min(source.size(), from + scan.recordsMax());
+        if (to == scan.offset()) {
+            effects.add(scan);
+        } else {
+            send(new ShareCommand.Scanned("g", scan.id(), source.subList(from, to), to, logStart));
+        }
+    }
+}
