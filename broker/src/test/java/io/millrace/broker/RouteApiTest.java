@@ -81,17 +81,27 @@ class RouteApiTest extends SingleBrokerTestBase {
     @Test
     void appliesTheRulesOfTheTargetToEachRecord() {
         String target = newTopicWith(
-                Map.of("cleanup.policy", "compact", "max.message.bytes", "2000", "deduplication.window.ms", "600000"));
+                Map.of("cleanup.policy", "compact", "max.message.bytes", "2000"));
         Record.Builder builder = value("good").toBuilder().setKey(utf8("k")).setTimestampMillis(System.currentTimeMillis() - 9);
         builder.addHeadersBuilder().setKey("h").setValue(utf8("v"));
         Record good = builder.build();
         routeTo(target, "", false);
-        messages.produce(records(source, 0, value("no key"), builder.setValue(utf8("x".repeat(3_000))).build(), good, good));
+        messages.produce(records(source, 0, value("no key"), builder.setValue(utf8("x".repeat(3_000))).build(), good));
 
         Route done = await(it -> it.getRoutedRecords() > 0);
         assertThat(done.getRejectedRecords()).isEqualTo(2);
         assertThat(done.getError()).contains("offset 1", "2000");
         assertThat(read(target)).containsExactly(good);
+    }
+
+    @Test
+    void targetDeduplicatesCopies() {
+        String target = newTopicWith(Map.of("deduplication.window.ms", "600000"));
+        routeTo(target, "", false);
+        messages.produce(records(source, 0, value("a"), value("a"), value("b")));
+
+        await(it -> it.getRoutedRecords() > 0);
+        assertThat(values(target)).containsExactly("a", "b");
     }
 
     @Test
