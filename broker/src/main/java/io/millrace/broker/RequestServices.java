@@ -17,10 +17,10 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.GroupLagCache;
+import io.millrace.broker.coordinator.route.RouteWorker;
 import io.millrace.broker.coordinator.scheduler.PayloadStore;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.scheduler.SchedulerEffects;
-import io.millrace.broker.coordinator.route.RouteWorker;
 import io.millrace.broker.coordinator.transaction.MarkerWriter;
 import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
@@ -125,6 +125,7 @@ final class RequestServices {
                 resources.dataDirectory()::clusterId,
                 topics,
                 gateway,
+                reader,
                 shared.leaders(),
                 topicChanges,
                 new LeaderTransferClient(system, core.controller()),

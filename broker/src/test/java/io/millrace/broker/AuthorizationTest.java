@@ -77,6 +77,14 @@ class AuthorizationTest {
             entry("Consume", "{'subscribe':{'group':'$G','topics':['$T']}}"),
             entry("Heartbeat", "{'group':'$G','memberId':'m','subscription':{'topics':['$T']}}"),
             entry("CommitOffsets", COMMIT),
+            entry("Receive", "{'subscribe':{'group':'$G','topics':['$T']}}"),
+            entry("DescribeShareGroup", "{'group':'$G'}"),
+            entry("AlterShareGroup", "{'group':'$G','settings':{'ordering':'key'}}"),
+            entry("DeleteShareGroup", "{'group':'$G'}"),
+            entry("ListDeadLetters", "{'group':'$G','topic':'$T'}"),
+            entry("GetDeadLetter", "{'topic':'$T'}"),
+            entry("RedriveDeadLetters", "{'group':'$G','topic':'$T'}"),
+            entry("PurgeDeadLetters", "{'group':'$G','topic':'$T'}"),
             entry("LeaveGroup", "{'group':'$G','memberId':'m'}"),
             entry("FetchOffsets", "{'group':'$G','partitions':[{'topic':'$T'}]}"),
             entry("DescribeGroup", "{'group':'$G'}"),
@@ -147,6 +155,8 @@ class AuthorizationTest {
         prepare("CreateTopic", body("CreateTopic").replace("$T", "ledger"));
         prepare("CreateTopic", body("CreateTopic").replace("$T", "from"));
         prepare("CreateTopic", body("CreateTopic").replace("$T", "to"));
+        prepare("CreateTopic", body("CreateTopic").replace("$T", "public.dlq"));
+        prepare("Produce", PRODUCE.replace("$T", "public.dlq"));
         for (String name : List.of("public", "secret")) {
             prepare("CreateTopic", body("CreateTopic").replace("$T", name));
             prepare("Produce", PRODUCE.replace("$T", name));
@@ -219,10 +229,10 @@ class AuthorizationTest {
         assertThat(row.rights().isEmpty()).isEqualTo(row.requires().equals("any user"));
         long changesBefore = audit("change", ALICE).size();
         List<Acl> rights = row.rights().stream()
-                .map(right -> allow(right.operation(), resource(right.type())))
+                .map(right -> allow(right.operation(), new Resource(right.type(), resource(right.type()).name() + right.nameSuffix())))
                 .toList();
         for (Acl right : rights) {
-            Resource resource = resource(right.resourceType());
+            Resource resource = new Resource(right.resourceType(), right.resourceName());
             // The DENY rule shows that the request checks this operation, and not one that the right implies.
             for (List<Acl> insufficient : new LinkedHashSet<>(List.of(
                     List.<Acl>of(),
@@ -273,6 +283,8 @@ class AuthorizationTest {
             prepare("CreateRoute", fill(body("CreateRoute")));
         } else if (List.of("AlterUser", "DeleteUser").contains(rpc)) {
             prepare("CreateUser", fill(body("CreateUser")));
+        } else if (rpc.contains("ShareGroup") || rpc.contains("DeadLetter")) {
+            prepare("AlterShareGroup", fill(body("AlterShareGroup")));
         } else if (row.requires().contains("group")) {
             prepare("CommitOffsets", fill(COMMIT));
         } else if (row.requires().contains("transactional id")) {
@@ -355,6 +367,7 @@ class AuthorizationTest {
                 "GetMetadata", "{'topics':['']}",
                 "Subscribe", "{'partitions':[{}]}",
                 "Consume", "{'subscribe':{}}",
+                "Receive", "{'subscribe':{}}",
                 "CheckAcl", "{'principal':'?'}",
                 "POST /api/v1/actions/check-acl", "{'principal':'?'}",
                 "POST /api/v1/actions/create-user", "not JSON",
@@ -515,6 +528,21 @@ class AuthorizationTest {
             assertThat(List.of(subscription.next(), single.next(), multiple.next()))
                     .allSatisfy(
                             response -> assertThat(response).contains(DENIED).doesNotContain("first"));
+        }
+    }
+
+    @Test
+    void queueMessagesThatArriveAfterARevocationAreNotDelivered() throws Exception {
+        topic = "revoked-queue";
+        prepare("CreateTopic", fill(body("CreateTopic")));
+        grant(allow(READ, Resource.topic(topic)), allow(READ, Resource.group(group)));
+
+        try (var stream = alice.open("Receive", fill("{'credits':1,'subscribe':{'group':'$G','topics':['$T']}}"))) {
+            assertThat(stream.next()).contains("member_id");
+            grant(allow(READ, Resource.group(group)));
+            prepare("Produce", fill(PRODUCE));
+
+            assertThat(stream.next()).contains(DENIED).doesNotContain("first");
         }
     }
 

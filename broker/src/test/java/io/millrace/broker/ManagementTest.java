@@ -51,6 +51,7 @@ class ManagementTest extends SingleBrokerTestBase {
         String route = "{'name':'copy','sourceTopic':'" + newTopic(1) + "','targetTopic':'" + topic + "'}";
         postAction("create-route", route.replace('\'', '"'));
         commit("readers", topic, 1);
+        postAction("alter-share-group", "{\"group\": \"readers\"}");
         openTransaction("writer");
         awaitHealthy(); // the new internal topics are still electing leaders
     }

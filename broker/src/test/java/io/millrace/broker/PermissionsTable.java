@@ -18,16 +18,18 @@ final class PermissionsTable {
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
     private static final Pattern RIGHT = Pattern.compile("`(\\w+)` on the (transactional id|\\w+)");
 
-    record Right(Operation operation, Resource.Type type) {}
+    record Right(Operation operation, Resource.Type type, String nameSuffix) {}
 
     record Row(List<String> rpcs, String requires, boolean omits, Optional<String> auditAction) {
         List<Right> rights() {
             return RIGHT.matcher(requires)
                     .results()
-                    .map(right -> new Right(
+                    .map(right -> right.group(2).equals("DLQ")
+                            ? new Right(Operation.valueOf(right.group(1)), Resource.Type.TOPIC, ".dlq")
+                            : new Right(
                             Operation.valueOf(right.group(1)),
                             Resource.Type.valueOf(
-                                    right.group(2).replace(' ', '_').toUpperCase(Locale.ROOT))))
+                                    right.group(2).replace(' ', '_').toUpperCase(Locale.ROOT)), ""))
                     .toList();
         }
     }

@@ -24,10 +24,12 @@ import io.millrace.broker.api.produce.ProduceValidator;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.api.route.RouteApi;
 import io.millrace.broker.api.scheduler.ScheduleValidator;
 import io.millrace.broker.api.scheduler.SchedulerApi;
-import io.millrace.broker.api.route.RouteApi;
 import io.millrace.broker.api.security.SecurityApi;
+import io.millrace.broker.api.share.QueueApis;
+import io.millrace.broker.api.share.ShareBackend;
 import io.millrace.broker.api.transaction.TransactionApi;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
@@ -35,9 +37,11 @@ import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.route.RouteCoordinatorClient;
+import io.millrace.broker.coordinator.scheduler.SchedulerClient;
+import io.millrace.broker.coordinator.share.ShareCoordinatorClient;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
@@ -71,6 +75,7 @@ public record Apis(
         ClassicGroupApi classicGroups,
         GroupOffsetsApi groupOffsets,
         ConsumeApi consume,
+        QueueApis queues,
         TransactionApi transactions,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
@@ -101,6 +106,7 @@ public record Apis(
             Supplier<Optional<String>> clusterId,
             TopicLookup topics,
             PartitionGateway gateway,
+            PartitionReader reader,
             LeaderView leaders,
             ControllerClient controllerClient,
             LeaderTransferClient leaderTransfers,
@@ -232,6 +238,15 @@ public record Apis(
                 new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),
                 new GroupOffsetsApi(access, backend.topics(), backend.groups(), commits, timeouts),
                 consume,
+                QueueApis.create(new ShareBackend(
+                        access,
+                        backend.topics(),
+                        new ShareCoordinatorClient(backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
+                        backend.reader(),
+                        backend.quotas().fetch(),
+                        timeouts,
+                        backend.gateway()::nowMillis,
+                        executor)),
                 new TransactionApi(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
                 admin,

@@ -170,6 +170,9 @@ public sealed interface ApiError {
 
     record UnknownGroup(String group) implements ApiError {}
 
+    /** A settlement for a message that the member of a share group does not hold. */
+    record LeaseExpired(String group) implements ApiError {}
+
     record UnknownMember(String group, String memberId) implements ApiError {}
 
     record FencedMemberEpoch(String group, String memberId, long memberEpoch, long currentEpoch) implements ApiError {}

@@ -5,15 +5,17 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The {@code Consume} streams of a broker, so that a shutdown can end them. Thread-safe. */
-final class OpenStreams {
+/** The streams of one gRPC method, so that a shutdown can end them. Thread-safe. */
+public final class OpenStreams {
     private record Entry(CompletableFuture<Void> ended, Runnable stop) {}
 
     private final Set<Entry> entries = ConcurrentHashMap.newKeySet();
+    private final String method;
     private final long streamsMax;
     private volatile boolean stopping;
 
-    OpenStreams(long streamsMax) {
+    public OpenStreams(String method, long streamsMax) {
+        this.method = method;
         this.streamsMax = streamsMax;
     }
 
@@ -23,9 +25,9 @@ final class OpenStreams {
      *
      * @throws io.millrace.broker.error.ApiException OVERLOADED at the limit
      */
-    void checkCapacity() {
+    public void checkCapacity() {
         if (entries.size() >= streamsMax) {
-            throw new ApiError.Overloaded("this broker's heap allows " + streamsMax + " Consume streams", 0)
+            throw new ApiError.Overloaded("this broker's heap allows " + streamsMax + " " + method + " streams", 0)
                     .asException();
         }
     }
@@ -35,7 +37,7 @@ final class OpenStreams {
      *
      * @param stop asks the stream to end; may be called twice, from any thread
      */
-    void add(CompletableFuture<Void> ended, Runnable stop) {
+    public void add(CompletableFuture<Void> ended, Runnable stop) {
         Entry entry = new Entry(ended, stop);
         entries.add(entry);
         var unused = ended.thenRun(() -> entries.remove(entry));
@@ -44,12 +46,12 @@ final class OpenStreams {
         }
     }
 
-    int size() {
+    public int size() {
         return entries.size();
     }
 
     /** Asks all current and future streams to end. The future completes when the current ones have ended. */
-    CompletableFuture<Void> stop() {
+    public CompletableFuture<Void> stop() {
         stopping = true;
         entries.forEach(entry -> entry.stop().run());
         return CompletableFuture.allOf(entries.stream().map(Entry::ended).toArray(CompletableFuture<?>[]::new));

@@ -48,7 +48,7 @@ public final class GroupRequestValidator {
                         : Optional.of(GroupConversions.subscriber(context)));
     }
 
-    static void checkTopics(List<String> topics) {
+    public static void checkTopics(List<String> topics) {
         check(
                 topics.size() <= TOPICS_MAX,
                 "topics",
@@ -78,7 +78,7 @@ public final class GroupRequestValidator {
         checkOptional(field, name);
     }
 
-    static void checkOptional(String field, String name) {
+    public static void checkOptional(String field, String name) {
         check(name.length() <= NAME_LENGTH_MAX, field, "must have at most " + NAME_LENGTH_MAX + " characters");
         check(name.chars().noneMatch(Character::isISOControl), field, "must not contain control characters");
     }
@@ -89,7 +89,7 @@ public final class GroupRequestValidator {
         }
     }
 
-    static void check(boolean condition, String field, String rule) {
+    public static void check(boolean condition, String field, String rule) {
         if (!condition) {
             throw new ApiError.InvalidRequest(field, rule).asException();
         }

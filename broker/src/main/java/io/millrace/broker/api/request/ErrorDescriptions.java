@@ -239,6 +239,13 @@ public final class ErrorDescriptions {
             return description(
                             Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, "there is no group '" + escape(f.group()) + "'")
                     .with("group", escape(f.group()));
+        } else if (apiError instanceof ApiError.LeaseExpired f) {
+            return description(
+                            Code.FAILED_PRECONDITION,
+                            ErrorReason.LEASE_EXPIRED,
+                            "the message's lease has ended or belongs to another consumer; renew leases in time, or"
+                                    + " raise the group's lease.ms")
+                    .with("group", escape(f.group()));
         } else if (apiError instanceof ApiError.UnknownMember f) {
             return description(
                             Code.NOT_FOUND,

@@ -12,6 +12,7 @@ import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.MessageService;
+import io.millrace.protocol.v1.QueueService;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.TransactionService;
 import java.lang.reflect.Field;
@@ -40,6 +41,7 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
                         MessageService.Serializers.class,
                         ClusterService.Serializers.class,
                         AdminService.Serializers.class,
+                        QueueService.Serializers.class,
                         GroupService.Serializers.class,
                         TransactionService.Serializers.class,
                         SecurityService.Serializers.class)

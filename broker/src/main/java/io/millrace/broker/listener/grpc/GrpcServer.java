@@ -10,6 +10,7 @@ import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.consume.ConsumeApi;
+import io.millrace.broker.api.share.ReceiveApi;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.grpc.transport.GrpcMethod;
 import io.millrace.broker.listener.grpc.transport.GrpcTransport;
@@ -23,10 +24,12 @@ import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.SchedulerService;
-import io.millrace.protocol.v1.SchedulerServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.QueueService;
+import io.millrace.protocol.v1.QueueServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.RouteService;
 import io.millrace.protocol.v1.RouteServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.SchedulerService;
+import io.millrace.protocol.v1.SchedulerServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.TransactionService;
@@ -48,7 +51,7 @@ import java.util.function.BooleanSupplier;
 public final class GrpcServer implements ClientProtocol {
     /** The methods whose responses are reserved in the response memory. */
     private static final Set<String> RECORD_METHODS =
-            Set.of("Produce", "ProduceStream", "ScheduleMessages", "PrepareMessage", "DescribeScheduledMessage", "PollMessageChecks", "Fetch", "FetchStream", "Subscribe", "Consume");
+            Set.of("Produce", "ProduceStream", "ScheduleMessages", "PrepareMessage", "DescribeScheduledMessage", "PollMessageChecks", "Fetch", "FetchStream", "Subscribe", "Consume", "Receive");
 
     /** The heap per open call. An idle stream needs about 18 KiB, so all calls use under a third of the heap. */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;
@@ -58,6 +61,7 @@ public final class GrpcServer implements ClientProtocol {
     private final CallMemoryRegistry accounts;
     private final ClusterIdFilter clusterIdFilter;
     private final MessageGrpcService messages;
+    private final ReceiveApi receive;
     private final ConsumeApi consume;
     private final HealthGrpcService health;
     private final GrpcTransport transport;
@@ -74,6 +78,7 @@ public final class GrpcServer implements ClientProtocol {
         this.clusterIdFilter = new ClusterIdFilter(apis.clusterId());
         this.messages = new MessageGrpcService(
                 apis, accounts, live.get().clientListener().inFlightRequestsMax());
+        this.receive = apis.queues().streams();
         this.consume = apis.consume();
         this.health = new HealthGrpcService(
                 ready,
@@ -83,6 +88,7 @@ public final class GrpcServer implements ClientProtocol {
                         AdminService.name,
                         SchedulerService.name,
                         RouteService.name,
+                        QueueService.name,
                         GroupService.name,
                         TransactionService.name,
                         SecurityService.name));
@@ -97,6 +103,10 @@ public final class GrpcServer implements ClientProtocol {
                 AdminService.description,
                 AdminServicePowerApiHandlerFactory.create(
                         new AdminGrpcService(apis.admin(), apis.clusterAdmin()), errors, system)));
+        methods.addAll(methodsOf(
+                QueueService.description,
+                QueueServicePowerApiHandlerFactory.create(
+                        new QueueGrpcService(apis.queues(), accounts), errors, system)));
         methods.addAll(methodsOf(
                 GroupService.description,
                 GroupServicePowerApiHandlerFactory.create(
@@ -124,6 +134,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(AdminService.description),
                         descriptorOf(SchedulerService.description),
                         descriptorOf(RouteService.description),
+                        descriptorOf(QueueService.description),
                         descriptorOf(GroupService.description),
                         descriptorOf(TransactionService.description),
                         descriptorOf(SecurityService.description),
@@ -204,6 +215,7 @@ public final class GrpcServer implements ClientProtocol {
     @Override
     public CompletionStage<Void> drain() {
         CompletionStage<Void> drained = transport.drain();
+        receive.stop();
         messages.stop();
         health.stop();
         return drained.runAfterBoth(consume.stop(), () -> {});

@@ -12,6 +12,7 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterUserRequest;
 import io.millrace.protocol.v1.CancelScheduledMessageRequest;
@@ -24,13 +25,18 @@ import io.millrace.protocol.v1.CreateUserRequest;
 import io.millrace.protocol.v1.DeleteAclsRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteShareGroupRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DeleteUserRequest;
 import io.millrace.protocol.v1.DrainBrokerRequest;
 import io.millrace.protocol.v1.ForceAbortTransactionRequest;
+import io.millrace.protocol.v1.GetDeadLetterRequest;
+import io.millrace.protocol.v1.ListDeadLettersRequest;
+import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
+import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.RouteRequest;
 import io.millrace.protocol.v1.TransferLeaderRequest;
@@ -111,6 +117,30 @@ final class JsonActions {
         actions.add("pause-route", RouteRequest.getDefaultInstance(), apis.routes()::pauseRoute);
         actions.add("resume-route", RouteRequest.getDefaultInstance(), apis.routes()::resumeRoute);
         actions.add("delete-route", RouteRequest.getDefaultInstance(), apis.routes()::deleteRoute);
+        actions.add(
+                "alter-share-group",
+                AlterShareGroupRequest.getDefaultInstance(),
+                apis.queues().admin()::alterShareGroup);
+        actions.add(
+                "delete-share-group",
+                DeleteShareGroupRequest.getDefaultInstance(),
+                apis.queues().admin()::deleteShareGroup);
+        actions.add(
+                "list-dead-letters",
+                ListDeadLettersRequest.getDefaultInstance(),
+                apis.queues().deadLetters()::listDeadLetters);
+        actions.add(
+                "get-dead-letter",
+                GetDeadLetterRequest.getDefaultInstance(),
+                apis.queues().deadLetters()::getDeadLetter);
+        actions.add(
+                "redrive-dead-letters",
+                RedriveDeadLettersRequest.getDefaultInstance(),
+                apis.queues().deadLetters()::redriveDeadLetters);
+        actions.add(
+                "purge-dead-letters",
+                PurgeDeadLettersRequest.getDefaultInstance(),
+                apis.queues().deadLetters()::purgeDeadLetters);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
         actions.add(

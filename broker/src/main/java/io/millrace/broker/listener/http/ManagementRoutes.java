@@ -46,6 +46,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return Stream.of(
                         ProbeEndpoints.endpoints(components),
                         SchedulerEndpoints.endpoints(components.apis().scheduler()),
+                        QueueEndpoints.endpoints(components.apis().queues()),
                         ClusterEndpoints.endpoints(components.apis().inspection()),
                         RouteEndpoints.endpoints(components.apis().routes()),
                         TransactionEndpoints.endpoints(components.apis().transactions()),

@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.http;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -11,6 +12,7 @@ import com.google.protobuf.util.JsonFormat;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.partition.net.ClientText;
+import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -137,6 +139,8 @@ final class ProtoJson {
             return fields(message);
         } else if (value instanceof List<?> list) {
             return list.stream().map(ProtoJson::plain).toList();
+        } else if (value instanceof ByteString bytes) {
+            return Base64.getEncoder().encodeToString(bytes.toByteArray());
         } else if (value instanceof EnumValueDescriptor constant) {
             return constant.getName();
         }

@@ -256,6 +256,27 @@ paths:
           description: The route
           content: {application/json: {schema: {$ref: "#/components/schemas/Route"}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/share-groups:
+    get:
+      tags: [cluster]
+      operationId: listShareGroups
+      summary: List the share groups (QueueService.ListShareGroups)
+      responses:
+        "200":
+          description: The share groups, ordered by name
+          content: {application/json: {schema: {$ref: "#/components/schemas/ShareGroups"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/share-groups/{group}:
+    get:
+      tags: [cluster]
+      operationId: describeShareGroup
+      summary: Get the settings, members and progress of a share group (QueueService.DescribeShareGroup)
+      parameters: [{name: group, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: The share group
+          content: {application/json: {schema: {$ref: "#/components/schemas/ShareGroup"}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/transactions:
     get:
       tags: [cluster]
@@ -857,6 +878,135 @@ paths:
         "200":
           description: The route
           content: {application/json: {schema: {$ref: "#/components/schemas/Route"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/alter-share-group:
+    post:
+      tags: [changes]
+      operationId: alterShareGroup
+      summary: Create a share group or change its settings (QueueService.AlterShareGroup)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [group]
+              additionalProperties: false
+              properties:
+                group: {type: string}
+                settings: {type: object, additionalProperties: {type: string}}
+                reset: {type: array, items: {type: string}}
+            example: {group: workers, settings: {ordering: key}}
+      responses:
+        "200":
+          description: All settings after the change
+          content: {application/json: {schema: {$ref: "#/components/schemas/ShareGroupSettings"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/delete-share-group:
+    post:
+      tags: [changes]
+      operationId: deleteShareGroup
+      summary: Delete a share group that has no members (QueueService.DeleteShareGroup)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [group]
+              additionalProperties: false
+              properties:
+                group: {type: string}
+            example: {group: workers}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/list-dead-letters:
+    post:
+      tags: [changes]
+      operationId: listDeadLetters
+      summary: List a group's dead letters from one topic (QueueService.ListDeadLetters)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [group, topic]
+              additionalProperties: false
+              properties:
+                group: {type: string}
+                topic: {type: string}
+                limit: {type: integer}
+                pageToken: {type: string}
+            example: {group: workers, topic: orders}
+      responses:
+        "200":
+          description: One page of dead letters, without values and headers
+          content: {application/json: {schema: {$ref: "#/components/schemas/DeadLetters"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/get-dead-letter:
+    post:
+      tags: [changes]
+      operationId: getDeadLetter
+      summary: Get the dead letter at a position in the dead-letter topic (QueueService.GetDeadLetter)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic]
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                partition: {type: integer}
+                offset: {type: integer}
+            example: {topic: orders, partition: 0, offset: 7}
+      responses:
+        "200":
+          description: The dead letter
+          content: {application/json: {schema: {$ref: "#/components/schemas/DeadLetter"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/redrive-dead-letters:
+    post:
+      tags: [changes]
+      operationId: redriveDeadLetters
+      summary: Deliver a group's dead letters to that group again (QueueService.RedriveDeadLetters)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [group, topic]
+              additionalProperties: false
+              properties:
+                group: {type: string}
+                topic: {type: string}
+            example: {group: workers, topic: orders}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/purge-dead-letters:
+    post:
+      tags: [changes]
+      operationId: purgeDeadLetters
+      summary: Discard a group's dead letters (QueueService.PurgeDeadLetters)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [group, topic]
+              additionalProperties: false
+              properties:
+                group: {type: string}
+                topic: {type: string}
+            example: {group: workers, topic: orders}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/delete-group:
     post:
@@ -1912,6 +2062,96 @@ components:
               partition: {type: integer}
               offset: {type: integer}
               lag: {type: integer}
+    ShareGroups:
+      type: object
+      required: [groups]
+      additionalProperties: false
+      properties:
+        groups: {type: array, items: {$ref: "#/components/schemas/ShareGroupSummary"}}
+    ShareGroupSummary:
+      type: object
+      required: [group, members, paused]
+      additionalProperties: false
+      properties:
+        group: {type: string}
+        members: {type: integer}
+        paused: {type: boolean}
+    ShareGroupSettings:
+      type: object
+      required: [settings]
+      additionalProperties: false
+      properties:
+        settings: {type: object, additionalProperties: {type: string}}
+    ShareGroup:
+      type: object
+      required: [group, settings, paused, members, partitions, coordinator]
+      additionalProperties: false
+      properties:
+        group: {type: string}
+        settings: {type: object, additionalProperties: {type: string}}
+        paused: {type: boolean}
+        members: {type: array, items: {$ref: "#/components/schemas/ShareGroupMember"}}
+        partitions: {type: array, items: {$ref: "#/components/schemas/ShareGroupPartition"}}
+        coordinator: {type: integer}
+    ShareGroupMember:
+      type: object
+      required: [memberId, clientId, topics, leased]
+      additionalProperties: false
+      properties:
+        memberId: {type: string}
+        clientId: {type: string}
+        topics: {type: array, items: {type: string}}
+        leased: {type: integer}
+    ShareGroupPartition:
+      type: object
+      required: [topic, partition, startOffset, backlog, leased, delayed, deadLettered, lost]
+      additionalProperties: false
+      properties:
+        topic: {type: string}
+        partition: {type: integer}
+        startOffset: {type: integer}
+        backlog: {type: integer}
+        leased: {type: integer}
+        delayed: {type: integer}
+        deadLettered: {type: integer}
+        lost: {type: integer}
+    DeadLetters:
+      type: object
+      required: [deadLetters, nextPageToken]
+      additionalProperties: false
+      properties:
+        deadLetters: {type: array, items: {$ref: "#/components/schemas/DeadLetter"}}
+        nextPageToken: {type: string}
+    DeadLetter:
+      type: object
+      required: [partition, record, group, originalTopic, originalPartition, originalOffset, failureReason, retryCount]
+      additionalProperties: false
+      properties:
+        partition: {type: integer}
+        record: {$ref: "#/components/schemas/DeadLetterRecord"}
+        group: {type: string}
+        originalTopic: {type: string}
+        originalPartition: {type: integer}
+        originalOffset: {type: integer}
+        failureReason: {type: string}
+        retryCount: {type: integer}
+    DeadLetterRecord:
+      type: object
+      required: [offset, timestampMillis, key, value, headers]
+      additionalProperties: false
+      properties:
+        offset: {type: integer}
+        timestampMillis: {type: integer}
+        key: {type: [string, "null"], contentEncoding: base64}
+        value: {type: [string, "null"], contentEncoding: base64}
+        headers: {type: array, items: {$ref: "#/components/schemas/DeadLetterHeader"}}
+    DeadLetterHeader:
+      type: object
+      required: [key, value]
+      additionalProperties: false
+      properties:
+        key: {type: string}
+        value: {type: [string, "null"], contentEncoding: base64}
     Transaction:
       type: object
       required:

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class OpenStreamsTest {
     @Test
     void streamCountsAgainstTheLimitUntilItHasLeftItsGroup() {
-        OpenStreams streams = new OpenStreams(1);
+        OpenStreams streams = new OpenStreams("Consume", 1);
         CompletableFuture<Void> left = new CompletableFuture<>();
         streams.add(left, () -> {});
 

@@ -313,6 +313,7 @@ class GrpcErrorsTest {
                         "problem"),
                 row(new ApiError.ConsumerStalled(1), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
                 row(new ApiError.RequestTimedOut(), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
+                row(new ApiError.LeaseExpired("g"), Code.FAILED_PRECONDITION, ErrorReason.LEASE_EXPIRED, false, "group"),
                 row(new ApiError.UnknownGroup("g"), Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, false, "group"),
                 row(
                         new ApiError.UnknownMember("g", "m"),

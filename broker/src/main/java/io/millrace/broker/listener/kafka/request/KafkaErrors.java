@@ -60,6 +60,7 @@ public final class KafkaErrors {
             case UNKNOWN_MEMBER -> Errors.UNKNOWN_MEMBER_ID;
             case FENCED_MEMBER_EPOCH -> Errors.FENCED_MEMBER_EPOCH;
             case INSTANCE_ID_IN_USE -> Errors.UNRELEASED_INSTANCE_ID;
+            case LEASE_EXPIRED -> Errors.INVALID_RECORD_STATE;
             case GROUP_NOT_EMPTY -> Errors.NON_EMPTY_GROUP;
             case PARTITION_NOT_OWNED -> Errors.STALE_MEMBER_EPOCH;
             case COORDINATOR_UNAVAILABLE -> Errors.COORDINATOR_NOT_AVAILABLE;

@@ -1,0 +1,162 @@
+package io.millrace.broker.api.share;
+
+import static io.millrace.broker.api.group.GroupRequestValidator.check;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkTopics;
+
+import com.google.protobuf.Message;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.coordinator.share.DeadLetterHeaders;
+import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.transfer.model.ReadResult;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.security.quota.Throttle;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.DeadLetter;
+import io.millrace.protocol.v1.GetDeadLetterRequest;
+import io.millrace.protocol.v1.ListDeadLettersRequest;
+import io.millrace.protocol.v1.ListDeadLettersResponse;
+import io.millrace.protocol.v1.PurgeDeadLettersRequest;
+import io.millrace.protocol.v1.PurgeDeadLettersResponse;
+import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.protocol.v1.RedriveDeadLettersResponse;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The operations on dead letters. {@code queues.proto} documents them, and {@code permissions.md} explains their
+ * rights. All groups share a topic's dead-letter topic. Each group has an offset in it, below which its own dead letters
+ * were redriven or purged. Thread-safe.
+ */
+public final class DeadLetterApi {
+    private static final int PAGE_SIZE_DEFAULT = 100;
+    private static final int PAGE_SIZE_MAX = 1_000;
+
+    /** The limits on what one page reads, including the dead letters of other groups. */
+    private static final int SCAN_RECORDS_MAX = 2_000;
+
+    private static final int SCAN_BYTES_MAX = 512 << 10;
+
+    private final ShareBackend backend;
+    private final AccessControl access;
+
+    DeadLetterApi(ShareBackend backend) {
+        this.backend = backend;
+        this.access = backend.access();
+    }
+
+    public CompletionStage<ListDeadLettersResponse> listDeadLetters(ListDeadLettersRequest request, RequestContext caller) {
+        requireRead(caller, DeadLetterHeaders.topicOf(request.getTopic()));
+        backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
+        checkTopics(List.of(request.getTopic()));
+        check(Integer.toUnsignedLong(request.getLimit()) <= PAGE_SIZE_MAX, "limit", "must be at most " + PAGE_SIZE_MAX);
+        check(request.getPageToken().matches("[0-9]{0,18}"), "page_token", "must be a next_page_token, or empty");
+        long pageOffset = Long.parseLong("0" + request.getPageToken());
+        return backend.coordinators().describe(request.getGroup(), backend.deadline(caller)).thenCompose(group -> {
+            PartitionKey partition = deadLetterPartition(request.getTopic()).orElse(null);
+            if (partition == null) {
+                return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
+            }
+            long from = Math.max(pageOffset, group.resolvedOffsets().getOrDefault(partition.topicId(), 0L));
+            return backend.reader()
+                    .read(partition, from, SCAN_RECORDS_MAX, SCAN_BYTES_MAX, 0, read -> charged(page(request, read), caller));
+        });
+    }
+
+    public CompletionStage<DeadLetter> getDeadLetter(GetDeadLetterRequest request, RequestContext caller) {
+        String name = DeadLetterHeaders.topicOf(request.getTopic());
+        requireRead(caller, name);
+        PartitionTarget target = backend.topics().partition(backend.topics().topic(name), request.getPartition());
+        long offset = request.getOffset();
+        check(offset >= 0, "offset", "must not be negative");
+        return backend.reader().readAt(target.key(), List.of(offset), 1).thenApply(read -> {
+            if (read.records().isEmpty()) {
+                throw new ApiError.OffsetOutOfRange(name, target.partition(), offset, read.logStartOffset(), read.endOffset())
+                        .asException();
+            }
+            return charged(ShareConversions.toDeadLetter(target.partition(), read.records().get(0)).build(), caller);
+        });
+    }
+
+    public CompletionStage<RedriveDeadLettersResponse> redriveDeadLetters(RedriveDeadLettersRequest request, RequestContext caller) {
+        requireRead(caller, request.getTopic());
+        requireRead(caller, DeadLetterHeaders.topicOf(request.getTopic())); // the caller could receive its records
+        return access.change(
+                        caller,
+                        Operation.READ,
+                        Resource.group(request.getGroup()),
+                        "redrive-dead-letters",
+                        Map.of("topic", request.getTopic()),
+                        () -> resolve(request.getGroup(), request.getTopic(), /* redrive= */ true, caller))
+                .thenApply(done -> RedriveDeadLettersResponse.getDefaultInstance());
+    }
+
+    public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(PurgeDeadLettersRequest request, RequestContext caller) {
+        requireRead(caller, request.getTopic());
+        return access.change(
+                        caller,
+                        Operation.DELETE,
+                        Resource.group(request.getGroup()),
+                        "purge-dead-letters",
+                        Map.of("topic", request.getTopic()),
+                        () -> resolve(request.getGroup(), request.getTopic(), /* redrive= */ false, caller))
+                .thenApply(done -> PurgeDeadLettersResponse.getDefaultInstance());
+    }
+
+    private CompletionStage<Void> resolve(String group, String topic, boolean redrive, RequestContext caller) {
+        checkName("group", group);
+        long topicId = backend.topics().topic(topic).id();
+        long deadline = backend.deadline(caller);
+        PartitionKey partition = deadLetterPartition(topic).orElse(null);
+        if (partition == null) { // there is nothing to do, except to report an unknown group
+            return backend.coordinators().describe(group, deadline).thenAccept(described -> {});
+        }
+        return backend.reader()
+                .offsets(partition)
+                .thenApply(log -> new ShareCommand.ResolveDeadLetters(group, topicId, partition.topicId(), log.lastStableOffset(), redrive))
+                .thenCompose(command -> backend.coordinators().resolveDeadLetters(command, deadline).thenAccept(done -> {}));
+    }
+
+    private static ListDeadLettersResponse page(ListDeadLettersRequest request, ReadResult read) {
+        int limit = request.getLimit() == 0 ? PAGE_SIZE_DEFAULT : request.getLimit();
+        ListDeadLettersResponse.Builder page = ListDeadLettersResponse.newBuilder();
+        long next = read.nextOffset();
+        for (StoredRecord record : read.records()) {
+            DeadLetter.Builder letter = ShareConversions.toDeadLetter(0, record);
+            if (letter.getGroup().equals(request.getGroup()) && letter.getOriginalTopic().equals(request.getTopic())) {
+                if (page.getDeadLettersCount() == limit) {
+                    next = record.offset();
+                    break;
+                }
+                letter.getRecordBuilder().clearValue().clearHeaders();
+                page.addDeadLetters(letter);
+            }
+        }
+        return page.setNextPageToken(next < read.endOffset() ? Long.toString(next) : "").build();
+    }
+
+    /** Charges a response to the fetch quota. Throws QUOTA_EXCEEDED if that is used up. */
+    private <T extends Message> T charged(T response, RequestContext caller) {
+        Throttle throttle = backend.fetchQuota().of(caller.principal());
+        if (throttle != null && !throttle.tryAcquire(response.getSerializedSize())) {
+            throw throttle.exceeded();
+        }
+        return response;
+    }
+
+    private Optional<PartitionKey> deadLetterPartition(String topic) {
+        return backend.topics().metadata().topic(DeadLetterHeaders.topicOf(topic)).map(found -> new PartitionKey(found.id(), 0));
+    }
+
+    private void requireRead(RequestContext caller, String topic) {
+        access.require(caller, Operation.READ, Resource.topic(topic));
+    }
+}

@@ -1,0 +1,14 @@
+package io.millrace.broker.api.share;
+
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.List;
+
+/**
+ * Leased messages of one partition.
+ *
+ * @param records at least one record, in ascending order of offsets
+ * @param deliveryCounts for each record, the number of this delivery, starting at 1
+ */
+public record Delivery(
+        PartitionTarget partition, List<StoredRecord> records, List<Integer> deliveryCounts, int leaseMillis) {}

@@ -1,0 +1,44 @@
+package io.millrace.broker.api.share;
+
+import io.millrace.broker.api.group.GroupRequestValidator;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.coordinator.share.ShareCoordinatorClient;
+import io.millrace.broker.coordinator.transfer.PartitionReader;
+import io.millrace.broker.security.quota.RateQuota;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import java.util.concurrent.Executor;
+import java.util.function.LongSupplier;
+
+/**
+ * The dependencies that all operations of work queues share.
+ *
+ * @param nowMillis the gateway's clock
+ * @param executor runs work that must not block a router's thread
+ */
+public record ShareBackend(
+        AccessControl access,
+        TopicLookup topics,
+        ShareCoordinatorClient coordinators,
+        PartitionReader reader,
+        RateQuota fetchQuota,
+        RequestTimeouts timeouts,
+        LongSupplier nowMillis,
+        Executor executor) {
+    long deadline(RequestContext caller) {
+        return deadline(caller, 0);
+    }
+
+    long deadline(RequestContext caller, long waitMillis) {
+        return nowMillis.getAsLong() + timeouts.timeoutMillis(caller, waitMillis);
+    }
+
+    /** Authorizes an operation on a group, and then validates the group's name. */
+    void requireGroup(RequestContext caller, Operation operation, String group) {
+        access.require(caller, operation, Resource.group(group));
+        GroupRequestValidator.checkName("group", group);
+    }
+}

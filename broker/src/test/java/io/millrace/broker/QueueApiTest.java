@@ -1,0 +1,297 @@
+package io.millrace.broker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.grpc.Status;
+import io.grpc.stub.StreamObserver;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
+import io.millrace.protocol.v1.DeadLetter;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
+import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.LeasedMessages;
+import io.millrace.protocol.v1.ListDeadLettersRequest;
+import io.millrace.protocol.v1.ListDeadLettersResponse;
+import io.millrace.protocol.v1.PurgeDeadLettersRequest;
+import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.QueueSubscription;
+import io.millrace.protocol.v1.ReceiveRequest;
+import io.millrace.protocol.v1.ReceiveResponse;
+import io.millrace.protocol.v1.Record;
+import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.protocol.v1.Settlement;
+import io.millrace.protocol.v1.Settlement.Action;
+import io.millrace.protocol.v1.SettlementResult;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Tests work queues over gRPC, as a client without a library uses them. {@link AuthorizationTest} covers the ACLs. */
+@Tag("slow")
+@Timeout(60)
+class QueueApiTest extends SingleBrokerTestBase {
+    private final QueueServiceGrpc.QueueServiceBlockingStub queues = QueueServiceGrpc.newBlockingStub(broker.channel());
+    private final List<Worker> workers = new ArrayList<>();
+
+    /** Also the name of the group. */
+    private final String topic = newTopic(1);
+
+    @AfterEach
+    void cancelStreams() {
+        workers.forEach(Worker::cancel);
+    }
+
+    @Test
+    void creditsLimitDeliveriesAndOnlyTheHolderSettles() throws Exception {
+        produce("a", "b", "c");
+        Worker first = new Worker(topic, "");
+        Worker second = new Worker(topic, "");
+
+        assertThat(first.receive(2)).containsExactly("0:a#1", "1:b#1");
+        assertThat(second.receive(1)).containsExactly("2:c#1");
+        assertThat(first.settle(Action.ACKNOWLEDGE, 0L, 2L)).containsExactly(2L);
+        assertThat(first.settle(Action.RENEW, 1L)).isEmpty();
+
+        first.requests.onCompleted();
+        assertThat(first.end.get().isOk()).isTrue();
+        assertThat(second.receive(1)).singleElement().asString().startsWith("1:b");
+        assertThat(progress().getStartOffset()).isEqualTo(1);
+        assertThat(progress().getLeased()).isEqualTo(2);
+    }
+
+    @Test
+    void leasesSurviveABrokenStream() throws Exception {
+        produce("a");
+        Worker broken = new Worker(topic, "m");
+        broken.receive(1);
+        broken.cancel();
+
+        assertThat(new Worker(topic, "m").settle(Action.ACKNOWLEDGE, 0L)).isEmpty();
+        assertThat(progress().getBacklog()).isZero();
+    }
+
+    @Test
+    void redriveAndPurgeAffectOnlyTheirGroup() throws Exception {
+        produce("a", "b", "c");
+        String otherGroup = topic + "-other";
+        Worker worker = new Worker(topic, "");
+        Worker other = new Worker(otherGroup, "");
+        worker.receive(3);
+        other.receive(3);
+        other.settle(Action.REJECT, 0L);
+        awaitDeadLetters(otherGroup, 1);
+        worker.settle(Action.REJECT, 1L, 2L);
+        worker.settle(Action.ACKNOWLEDGE, 0L);
+
+        assertThat(awaitDeadLetters(topic, 2))
+                .map(letter -> letter.getOriginalOffset() + " " + letter.getFailureReason())
+                .containsExactly("1 because", "2 because");
+        assertThat(post("get-dead-letter", "{\"topic\":\"" + topic + "\"}")).contains("YQ==", otherGroup);
+        queues.purgeDeadLetters(PurgeDeadLettersRequest.newBuilder().setGroup(otherGroup).setTopic(topic).build());
+        assertThat(deadLetters(otherGroup)).isEmpty();
+        assertThat(deadLetters(topic)).hasSize(2);
+
+        deleteRecords(3);
+        redrive();
+        assertThat(worker.receive(2)).containsExactly("1:b#1", "2:c#1");
+        assertThat(deadLetters(topic)).isEmpty();
+        assertThat(worker.settle(Action.ACKNOWLEDGE, 1L)).isEmpty();
+        assertThat(worker.settle(Action.REJECT, 2L)).isEmpty();
+        assertThat(awaitDeadLetters(topic, 1)).map(DeadLetter::getOriginalOffset).containsExactly(2L);
+    }
+
+    @Test
+    void messageOfTheMaximumSizeFitsIntoARecreatedDeadLetterTopic() throws Exception {
+        produce("a");
+        produce("x".repeat(MIB - 32));
+        Worker worker = new Worker(topic, "");
+        worker.receive(2);
+        worker.settle(Action.REJECT, 0L);
+        awaitDeadLetters(topic, 1);
+        admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic + ".dlq").build());
+
+        worker.settle(Action.REJECT, 1L);
+
+        assertThat(awaitDeadLetters(topic, 1)).map(DeadLetter::getOriginalOffset).containsExactly(1L);
+    }
+
+    @Test
+    void deletedMessagesAreCountedAsLost() throws Exception {
+        produce("a");
+        produce("b");
+        produce("c");
+        Worker worker = new Worker(topic, "");
+        worker.receive(1);
+        worker.settle(Action.ACKNOWLEDGE, 0L);
+
+        deleteRecords(2);
+
+        assertThat(worker.receive(1)).containsExactly("2:c#1");
+        assertThat(progress().getLost()).isEqualTo(1);
+    }
+
+    @Test
+    void filterIsValidatedAndApplied() throws Exception {
+        var alter = AlterShareGroupRequest.newBuilder().setGroup(topic);
+        assertThat(failure(() -> queues.alterShareGroup(alter.putSettings("filter", "json.n >").build())).reason())
+                .isEqualTo(ErrorReason.INVALID_REQUEST);
+        queues.alterShareGroup(alter.putSettings("filter", "json.n > 1").build());
+        produce("{\"n\":1}", "not JSON", "{\"n\":2}");
+
+        assertThat(new Worker(topic, "").receive(1)).containsExactly("2:{\"n\":2}#1");
+    }
+
+    @Test
+    void pipelinedSettlementsGetTheirOwnResults() throws Exception {
+        produce(Collections.nCopies(100, "a").toArray(String[]::new));
+        Worker worker = new Worker(topic, "");
+        worker.receive(100);
+
+        for (long offset = 0; offset < 100; offset++) {
+            worker.send(Action.ACKNOWLEDGE, offset, 1_000 + offset);
+        }
+
+        for (long offset = 0; offset < 100; offset++) {
+            assertThat(worker.nextFailures()).containsExactly(1_000 + offset);
+        }
+        assertThat(worker.settle(Action.ACTION_UNSPECIFIED, 5L)).containsExactly(5L);
+        worker.send(Action.ACKNOWLEDGE, Collections.nCopies(5_001, 0L).toArray(Long[]::new));
+        assertThat(worker.end.get().getDescription()).contains("the limit is 5000");
+    }
+
+    private void produce(String... values) {
+        messages.produce(records(topic, 0, Stream.of(values).map(QueueApiTest::value).toArray(Record[]::new)));
+    }
+
+    private void deleteRecords(long beforeOffset) {
+        admin.deleteRecords(DeleteRecordsRequest.newBuilder().setTopic(topic).setBeforeOffset(beforeOffset).build());
+    }
+
+    private void redrive() {
+        queues.redriveDeadLetters(RedriveDeadLettersRequest.newBuilder().setGroup(topic).setTopic(topic).build());
+    }
+
+    private ShareGroupPartition progress() {
+        return queues.describeShareGroup(DescribeShareGroupRequest.newBuilder().setGroup(topic).build())
+                .getPartitions(0);
+    }
+
+    /** Posts an action, and validates the response against the specification. */
+    private static String post(String action, String body) throws Exception {
+        String path = "/api/v1/actions/" + action;
+        HttpRequest request = HttpRequest.newBuilder(broker.httpUri(path))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        HttpResponse<String> response = HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
+        new OpenApi(broker.http("/api/v1/openapi.yaml").body()).check("POST " + path, response);
+        return response.body();
+    }
+
+    /** Uses pages of one dead letter. */
+    private List<DeadLetter> deadLetters(String group) {
+        List<DeadLetter> all = new ArrayList<>();
+        var request = ListDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic).setLimit(1);
+        do {
+            ListDeadLettersResponse page = queues.listDeadLetters(request.build());
+            all.addAll(page.getDeadLettersList());
+            request.setPageToken(page.getNextPageToken());
+        } while (!request.getPageToken().isEmpty());
+        return all;
+    }
+
+    private List<DeadLetter> awaitDeadLetters(String group, int count) {
+        List<DeadLetter> found = deadLetters(group);
+        while (found.size() < count) {
+            found = deadLetters(group);
+        }
+        return found;
+    }
+
+    private final class Worker implements StreamObserver<ReceiveResponse> {
+        private final BlockingQueue<String> received = new LinkedBlockingQueue<>();
+        private final BlockingQueue<SettlementResult> results = new LinkedBlockingQueue<>();
+        private final CompletableFuture<Status> end = new CompletableFuture<>();
+        private final StreamObserver<ReceiveRequest> requests;
+
+        Worker(String group, String memberId) {
+            requests = QueueServiceGrpc.newStub(broker.channel()).receive(this);
+            requests.onNext(ReceiveRequest.newBuilder()
+                    .setSubscribe(QueueSubscription.newBuilder().setGroup(group).addTopics(topic).setMemberId(memberId))
+                    .build());
+            workers.add(this);
+        }
+
+        /** Returns each message as {@code offset:value#deliveryCount}. */
+        List<String> receive(int count) throws InterruptedException {
+            requests.onNext(ReceiveRequest.newBuilder().setCredits(count).build());
+            List<String> taken = new ArrayList<>();
+            while (taken.size() < count) {
+                taken.add(received.take());
+            }
+            return taken;
+        }
+
+        /** Returns the offsets that failed. */
+        List<Long> settle(Action action, Long... offsets) throws InterruptedException {
+            send(action, offsets);
+            return nextFailures();
+        }
+
+        void send(Action action, Long... offsets) {
+            requests.onNext(ReceiveRequest.newBuilder()
+                    .addSettlements(Settlement.newBuilder()
+                            .setTopic(topic)
+                            .setAction(action)
+                            .setReason("because")
+                            .addAllOffsets(List.of(offsets)))
+                    .build());
+        }
+
+        List<Long> nextFailures() throws InterruptedException {
+            return results.take().getFailuresList().stream()
+                    .flatMap(failure -> failure.getOffsetsList().stream())
+                    .toList();
+        }
+
+        void cancel() {
+            requests.onError(new CancellationException());
+        }
+
+        @Override
+        public void onNext(ReceiveResponse response) {
+            results.addAll(response.getResultsList());
+            for (LeasedMessages leased : response.getMessagesList()) {
+                for (int i = 0; i < leased.getRecordsCount(); i++) {
+                    Record record = leased.getRecords(i);
+                    received.add(record.getOffset() + ":" + record.getValue().toStringUtf8() + "#"
+                            + leased.getDeliveryCounts(i) + (record.getHeadersCount() > 0 ? " with headers" : ""));
+                }
+            }
+        }
+
+        @Override
+        public void onError(Throwable thrown) {
+            end.complete(Status.fromThrowable(thrown));
+        }
+
+        @Override
+        public void onCompleted() {
+            end.complete(Status.OK);
+        }
+    }
+}
