@@ -4,15 +4,20 @@ import static io.millrace.broker.SingleBrokerTestBase.failure;
 import static io.millrace.broker.SingleBrokerTestBase.utf8;
 import static io.millrace.broker.SingleBrokerTestBase.value;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DelayedMessage;
+import io.millrace.protocol.v1.DeleteRecordsRequest;
+import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListScheduledMessagesRequest;
@@ -22,7 +27,9 @@ import io.millrace.protocol.v1.ScheduleMessagesRequest;
 import io.millrace.protocol.v1.SchedulerServiceGrpc;
 import java.nio.file.Path;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -92,6 +99,22 @@ class SchedulerApiTest {
         assertRejected(request("strict", delayed(keyed)).addAllMessages(Collections.nCopies(50, delayed(keyed).build())), ErrorReason.TOO_MANY_SCHEDULED_MESSAGES);
         assertRejected(request(TopicName.SCHEDULER, delayed(keyed)), ErrorReason.INVALID_REQUEST);
         assertThat(pending("strict")).isZero();
+    }
+
+    @Test
+    void clientsCannotReadOrChangeThePayloads() {
+        create("secret", Map.of());
+        schedule(request("secret", delayed(value("a"))));
+        String topic = TopicName.SCHEDULER_PAYLOADS;
+        var messages = MessageServiceGrpc.newBlockingStub(broker.channel());
+        var admin = AdminServiceGrpc.newBlockingStub(broker.channel());
+        List<ThrowingCallable> calls = List.of(
+                () -> messages.fetch(FetchRequest.newBuilder().setTopic(topic).build()),
+                () -> messages.produce(SingleBrokerTestBase.records(topic, 0, value("x"))),
+                () -> admin.deleteRecords(DeleteRecordsRequest.newBuilder().setTopic(topic).build()),
+                () -> admin.alterTopic(AlterTopicRequest.newBuilder().setName(topic).putSettings("retention.ms", "60000").build()),
+                () -> admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build()));
+        calls.forEach(call -> assertThatThrownBy(call).hasMessageContaining("INVALID_ARGUMENT").hasMessageContaining("internal"));
     }
 
     private static void assertRejected(ScheduleMessagesRequest.Builder request, ErrorReason reason) {

@@ -246,7 +246,7 @@ public final class FetchApi {
             return fetchMany(request, denied, limits, waitUntil, deadline, mode, context, reservation)
                     .thenApply(response -> new OutboundResponse<>(response, reservation::release));
         }
-        PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
+        PartitionTarget target = topics.partition(topics.readableTopic(request.getTopic()), request.getPartition());
         boolean zeroCopy = context.zeroCopy() && request.getFilter().isEmpty();
         int slicedBytesMax = zeroCopy && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
         CompletionStage<PartitionReply.Fetched> fetched = limits.allowsRecords()
@@ -355,7 +355,7 @@ public final class FetchApi {
             if (denial != null) {
                 throw denial.asException();
             }
-            PartitionTarget target = topics.partition(topics.topic(requested.getTopic()), requested.getPartition());
+            PartitionTarget target = topics.partition(topics.readableTopic(requested.getTopic()), requested.getPartition());
             return new MultiPartitionFetch.FetchSpec(
                     requested.getTopic(), requested.getPartition(), requested.getOffset(), maxBytes, target, null);
         } catch (ApiException e) {

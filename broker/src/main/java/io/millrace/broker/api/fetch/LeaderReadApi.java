@@ -224,7 +224,7 @@ public final class LeaderReadApi {
         if (denial != null) {
             throw denial.asException();
         }
-        PartitionTarget target = topics.partition(topics.topic(source.topic()), source.partition());
+        PartitionTarget target = topics.partition(topics.readableTopic(source.topic()), source.partition());
         return leaders.leaders()
                 .readyLeaderOf(target.key())
                 .filter(leader -> leader.broker().equals(backend.broker()))

@@ -153,7 +153,7 @@ final class PartitionSubscription {
     /** Looks up the partition for the next read. */
     private PartitionTarget target() {
         authorize();
-        PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
+        PartitionTarget target = topics.partition(topics.readableTopic(request.getTopic()), request.getPartition());
         if (topicId >= 0 && topicId != target.topicId()) {
             throw new ApiError.UnknownTopic(request.getTopic()).asException();
         }

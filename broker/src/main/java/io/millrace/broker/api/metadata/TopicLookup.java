@@ -75,4 +75,12 @@ public final class TopicLookup {
         }
         return new PartitionTarget(topic.name(), topic.id(), partition);
     }
+
+    /** Like {@link #topic}, for a client's read. The scheduler's payloads would bypass the ACLs of their topics. */
+    public TopicMetadata readableTopic(String name) {
+        if (name.equals(TopicName.SCHEDULER_PAYLOADS)) {
+            throw new ApiError.InvalidRequest("topic", "clients cannot read the internal topic " + name).asException();
+        }
+        return topic(name);
+    }
 }

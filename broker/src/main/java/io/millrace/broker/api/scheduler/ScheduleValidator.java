@@ -3,8 +3,8 @@ package io.millrace.broker.api.scheduler;
 import com.google.protobuf.MessageLite;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
-import io.millrace.broker.coordinator.scheduler.SchedulerEffects;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
+import io.millrace.broker.coordinator.share.DeadLetterHeaders;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
@@ -78,7 +78,7 @@ public final class ScheduleValidator {
     }
 
     static IndexEntry.Half half(PrepareMessageRequest request) {
-        int nameLengthMax = TopicName.NEW_LENGTH_MAX - SchedulerEffects.DEAD_LETTER_SUFFIX.length();
+        int nameLengthMax = TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
         check(request.getTopic().length() <= nameLengthMax, "topic", "must have at most " + nameLengthMax + " characters, so that it can have a dead-letter topic");
         int intervalMillis = request.getCheckIntervalMillis() == 0 ? CHECK_INTERVAL_MILLIS_DEFAULT : request.getCheckIntervalMillis();
         checkRange("check_interval_millis", Integer.toUnsignedLong(intervalMillis), CHECK_INTERVAL_MILLIS_MIN, CHECK_INTERVAL_MILLIS_MAX);

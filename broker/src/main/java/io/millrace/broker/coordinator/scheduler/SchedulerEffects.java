@@ -6,6 +6,7 @@ import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
 import io.millrace.broker.coordinator.scheduler.state.MessageStatus;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerCommand;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerEffect;
+import io.millrace.broker.coordinator.share.DeadLetterTopics;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.coordinator.transfer.model.WriteResult;
@@ -17,7 +18,6 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -35,24 +35,20 @@ import org.slf4j.LoggerFactory;
 
 /** The executor of the scheduler's writes, copies and truncations. Each call is one attempt. Thread-safe. */
 public final class SchedulerEffects {
-    /** What is appended to the name of a topic to name its dead-letter topic. */
-    public static final String DEAD_LETTER_SUFFIX = ".dlq";
-
     private static final Logger LOG = LoggerFactory.getLogger(SchedulerEffects.class);
-    private static final Duration CREATE_TIMEOUT = Duration.ofSeconds(5);
     private static final long WARNING_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final Supplier<ClusterMetadata> metadata;
     private final PayloadStore payloads;
     private final InternalProducer producer;
-    private final ControllerClient controller;
+    private final DeadLetterTopics deadLetterTopics;
     private volatile long nextWarningNanos = System.nanoTime();
 
     public SchedulerEffects(Supplier<ClusterMetadata> metadata, PayloadStore payloads, InternalProducer producer, ControllerClient controller) {
         this.metadata = metadata;
         this.payloads = payloads;
         this.producer = producer;
-        this.controller = controller;
+        this.deadLetterTopics = new DeadLetterTopics(metadata, controller);
     }
 
     CompletionStage<Optional<SchedulerCommand>> perform(Effect effect, int partition) {
@@ -91,7 +87,6 @@ public final class SchedulerEffects {
         });
     }
 
-    /** Always writes to partition 0, because a retry must reach the same partition. */
     private CompletionStage<WriteResult> writeDeadLetters(WriteId id, List<IndexEntry> entries, List<StoredRecord> messages) {
         ClusterMetadata current = metadata.get();
         TopicMetadata source = current.topics().values().stream()
@@ -101,11 +96,7 @@ public final class SchedulerEffects {
         List<StoredRecord> letters = IntStream.range(0, entries.size())
                 .mapToObj(i -> deadLetter(source.name(), entries.get(i), messages.get(i)))
                 .toList();
-        String name = source.name() + DEAD_LETTER_SUFFIX;
-        return current.topic(name)
-                .<CompletionStage<TopicMetadata>>map(CompletableFuture::completedFuture)
-                .orElseGet(() -> controller.create(name, 1, source.targetReplicationFactor(), List.of(), Map.of(), CREATE_TIMEOUT))
-                .thenCompose(topic -> producer.writeAccepted(id, new PartitionKey(topic.id(), 0), letters));
+        return deadLetterTopics.partitionFor(source).thenCompose(target -> producer.writeAccepted(id, target, letters));
     }
 
     private static StoredRecord deadLetter(String topic, IndexEntry entry, StoredRecord record) {

@@ -3,7 +3,6 @@ package io.millrace.broker.coordinator.scheduler;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.coordinator.runtime.Effect;
-import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
 import io.millrace.broker.coordinator.scheduler.state.MessageStatus;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerClock;
@@ -12,33 +11,28 @@ import io.millrace.broker.coordinator.scheduler.state.SchedulerEffect;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerRecord;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerReply;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerStateMachine;
-import io.millrace.broker.coordinator.scheduler.state.SchedulerTable;
-import io.millrace.protocol.Bytes;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.util.ArrayDeque;
+import io.millrace.broker.coordinator.simulation.RuntimeBug;
+import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
  * A scheduler with virtual time, slow commits, failovers, interrupted checkpoints and late effects of deposed
  * coordinators. Each message's payload is a unique token.
  */
-final class SchedulerSimulation implements SchedulerClock {
+final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.Observer {
     /** A planted bug, with the violation that must reveal it. */
     enum Bug {
         NONE(""),
@@ -47,6 +41,7 @@ final class SchedulerSimulation implements SchedulerClock {
         FORGET_REQUESTS("duplicate"),
         EFFECT_BEFORE_COMMIT("duplicate"),
         FORGET_CANCELLATION("cancelled"),
+        NO_BARRIER("unknown"),
         TRUNCATE_TOO_FAR("lost"),
         REVERSE_BATCH("order");
 
@@ -56,8 +51,6 @@ final class SchedulerSimulation implements SchedulerClock {
             this.violation = violation;
         }
     }
-
-    private record Event(long atMillis, long sequence, Runnable action) {}
 
     private static final class Sent {
         long topicId;
@@ -69,72 +62,65 @@ final class SchedulerSimulation implements SchedulerClock {
         Optional<MessageStatus> written = Optional.empty();
     }
 
-    private static final SchedulerRecordCodec CODEC = new SchedulerRecordCodec();
-    private static final long FAULTS_END_MILLIS = 12_000;
-
+    private final SimulatedNetwork network;
+    private final SimulatedCoordinator<SchedulerCommand, SchedulerRecord, SchedulerReply> coordinator;
     private final Random random;
     private final Bug bug;
-    private final PriorityQueue<Event> events =
-            new PriorityQueue<>(Comparator.comparingLong(Event::atMillis).thenComparingLong(Event::sequence));
-    private final List<Bytes> log = new ArrayList<>();
-    private final ArrayDeque<Runnable> uncommitted = new ArrayDeque<>();
     private final NavigableMap<Long, Integer> payloads = new TreeMap<>();
     private final Map<String, Long> lastWrites = new HashMap<>();
     private final Map<String, Long> lastIds = new HashMap<>();
     private final List<Sent> sent = new ArrayList<>();
-    private SchedulerStateMachine machine;
-    private long now = 1_000;
     private long sequence;
     private long payloadEnd;
-    private long clientPayloadEnd;
-    private int term;
-    private boolean checkpointing;
     int copies;
 
     SchedulerSimulation(long seed, Bug bug) {
-        this.random = new Random(seed);
+        this.network = new SimulatedNetwork(seed);
+        this.random = network.random;
         this.bug = bug;
-        this.machine = load();
+        this.coordinator = new SimulatedCoordinator<>(
+                network,
+                new SchedulerCoordinator(new SchedulerStateMachine.Limits(10_000, 200, 1), this, this),
+                new RuntimeBug<>(false, bug == Bug.EFFECT_BEFORE_COMMIT, false, false, this::isForgotten, record -> false),
+                (effect, report) -> later(() -> perform(effect, result -> later(() -> report.accept(result)))),
+                record -> {});
+    }
+
+    private long now() {
+        return 1_000 + network.nowMillis();
     }
 
     @Override
     public long lowerMillis() {
-        return bug == Bug.RELEASE_BY_FASTEST_CLOCK ? now + 500 : now - term % 3 * 100L;
+        return bug == Bug.RELEASE_BY_FASTEST_CLOCK ? now() + 500 : now() - coordinator.failovers % 3 * 100L;
     }
 
     @Override
     public long upperMillis() {
-        return now + term % 2 * 100L;
+        return now() + coordinator.failovers % 2 * 100L;
     }
 
+    @Override
+    public void onFinished(MessageStatus outcome) {}
+
+    @Override
+    public void onDelayedDelivery(long latenessMillis) {}
+
+    @Override
+    public void onDeletedWithTopic(long count) {}
+
     void run() {
-        for (; now < FAULTS_END_MILLIS + 15_000; now += 10) {
-            while (!events.isEmpty() && events.element().atMillis() <= now) {
-                events.remove().action().run();
-            }
-            if (machine.nextDeadlineMillis().orElseThrow() <= now) {
-                apply(machine.expire(now));
-            }
-            for (int i = random.nextInt(3) == 0 ? random.nextInt(uncommitted.size() + 1) : 0; i > 0; i--) {
-                uncommitted.remove().run();
-            }
-            if (sometimes(6)) {
-                submit();
-            }
-            if (sometimes(80)) {
-                term++;
-                uncommitted.clear();
-                checkpointing = false;
-                machine = load();
-            }
-            if (!checkpointing && sometimes(100)) {
-                checkpointing = true;
-                checkpoint("", log.size());
-            }
-        }
+        coordinator.start(List.of(), 800);
+        network.faultEvery(60, this::submit);
+        network.runFor(8_000);
+        network.heal();
+        network.runFor(9_000);
+        // One more request makes the coordinator aware of the payloads of lost requests.
+        submit();
+        network.runFor(4_000);
         sent.forEach(SchedulerSimulation::verify);
-        assertThat(machine.pending()).as("unfinished").isZero();
-        assertThat(payloads.headMap(clientPayloadEnd)).as("garbage").isEmpty();
+        assertThat(coordinator.inspect(new SchedulerCommand.GetLoad())).isEqualTo(new SchedulerReply.Load(0));
+        assertThat(payloads).as("garbage").isEmpty();
     }
 
     private static void verify(Sent message) {
@@ -155,7 +141,7 @@ final class SchedulerSimulation implements SchedulerClock {
         message.half = random.nextInt(4) == 0;
         boolean relative = message.half || random.nextBoolean();
         long delay = message.half ? 200 : random.nextInt(sometimes(10) ? 8_000 : 800);
-        message.earliestMillis = relative ? now + delay : (now + delay) / 500 * 500;
+        message.earliestMillis = relative ? now() + delay : (now() + delay) / 500 * 500;
         sent.add(message);
         store(sent.size() - 1, relative, relative ? delay : message.earliestMillis);
     }
@@ -165,12 +151,11 @@ final class SchedulerSimulation implements SchedulerClock {
         var command = new SchedulerCommand.Store(message.topicId, new UUID(0, token),
                 List.of(new SchedulerCommand.NewMessage(token % 2, relative, millis, appendPayload(token), 50_000)),
                 message.half ? Optional.of(new IndexEntry.Half("g", 200, 0)) : Optional.empty(), 0);
-        clientPayloadEnd = payloadEnd;
         call(command, () -> store(token, relative, millis), reply -> {
             message.id = ((SchedulerReply.Stored) reply).firstId();
             if (random.nextInt(4) < (message.half ? 3 : 1)) {
                 boolean commit = message.half && random.nextBoolean();
-                after(random.nextInt(1_500), () -> decide(message, commit));
+                network.within(1_500, () -> decide(message, commit));
             }
         });
     }
@@ -179,98 +164,40 @@ final class SchedulerSimulation implements SchedulerClock {
         message.commitSent = commit;
         call(commit ? new SchedulerCommand.Commit(message.topicId, message.id) : new SchedulerCommand.Cancel(message.topicId, message.id),
                 () -> decide(message, commit),
-                reply -> message.decision = ((SchedulerReply.Found) reply).entries().stream().map(IndexEntry::status).findFirst());
+                reply -> {
+                    message.decision = ((SchedulerReply.Found) reply).entries().stream().map(IndexEntry::status).findFirst();
+                    assertThat(message.decision).as("unknown").isPresent();
+                });
     }
 
     private void call(SchedulerCommand command, Runnable retry, Consumer<SchedulerReply> onReply) {
-        later(() -> {
-            var decision = machine.handle(command, now);
-            apply(decision.change());
-            AtomicBoolean ended = new AtomicBoolean();
-            uncommitted.add(() -> {
-                if (!sometimes(10) && !(decision.reply() instanceof SchedulerReply.Rejected) && !ended.getAndSet(true)) {
-                    onReply.accept(decision.reply());
-                }
-            });
-            after(500, () -> {
-                if (!ended.getAndSet(true)) {
-                    retry.run();
-                }
-            });
-        });
-    }
-
-    // The runtime.
-
-    private SchedulerStateMachine load() {
-        SchedulerTable table = new SchedulerTable(1_000);
-        for (Bytes bytes : log) {
-            try {
-                CODEC.decode("", bytes).filter(record -> !isForgotten(record)).ifPresent(table::apply);
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }
-        return new SchedulerStateMachine(table, new SchedulerStateMachine.Limits(10_000, 200, 1), this, now);
+        network.<SchedulerReply>call(SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.read(command, respond),
+                result -> result.filter(reply -> !(reply instanceof SchedulerReply.Rejected)).ifPresentOrElse(onReply, retry));
     }
 
     private boolean isForgotten(SchedulerRecord record) {
         return record instanceof SchedulerRecord.Entries it
                 ? bug == Bug.FORGET_CANCELLATION && it.entries().size() == 1 && it.entries().get(0).status() == MessageStatus.CANCELLED
-                : bug == Bug.FORGET_REQUESTS && record instanceof SchedulerRecord.Request;
-    }
-
-    private void apply(StateChange<SchedulerRecord, SchedulerReply> change) {
-        append(change.records());
-        int origin = term;
-        for (Effect effect : change.effects()) {
-            Runnable start = () -> later(() -> perform(effect, origin));
-            if (bug == Bug.EFFECT_BEFORE_COMMIT) {
-                start.run();
-            } else {
-                uncommitted.add(start);
-            }
-        }
-    }
-
-    private void append(List<SchedulerRecord> records) {
-        uncommitted.add(() -> records.forEach(record -> log.add(CODEC.encode(record))));
-    }
-
-    private void checkpoint(String lastKey, int start) {
-        Optional<String> key = machine.keyAfter(lastKey);
-        if (key.isEmpty()) {
-            uncommitted.add(() -> {
-                log.subList(0, start).clear();
-                checkpointing = false;
-            });
-            return;
-        }
-        machine.snapshot(key.get()).forEach(record -> append(List.of(record)));
-        if (sometimes(key.get().startsWith("r") ? 50 : 2)) {
-            uncommitted.add(() -> checkpoint(key.get(), start));
-        } else {
-            checkpoint(key.get(), start);
-        }
+                : (bug == Bug.FORGET_REQUESTS && record instanceof SchedulerRecord.Request) || (bug == Bug.NO_BARRIER && record instanceof SchedulerRecord.Counters);
     }
 
     // Effects.
 
-    private void perform(Effect effect, int origin) {
+    private void perform(Effect effect, Consumer<SchedulerCommand> report) {
         if (effect instanceof SchedulerEffect.Truncate it) {
             payloads.headMap(it.offset(), bug == Bug.TRUNCATE_TOO_FAR).clear();
         } else if (effect instanceof SchedulerEffect.Copy it) {
             copies++;
             Map<Long, Long> offsets = new TreeMap<>();
             read(it.entries()).forEach((entry, token) -> offsets.put(entry.id(), appendPayload(token)));
-            report(new SchedulerCommand.Copied(it.entries(), offsets), origin);
+            report.accept(new SchedulerCommand.Copied(it.entries(), offsets));
         } else if (effect instanceof SchedulerEffect.Write it) {
             if (sometimes(6)) {
                 later(() -> write(it));
-                report(new SchedulerCommand.WriteFailed(it.number()), origin);
+                report.accept(new SchedulerCommand.WriteFailed(it.number()));
             } else {
                 write(it);
-                report(new SchedulerCommand.Written(it.number(), Set.of(), Set.of()), origin);
+                report.accept(new SchedulerCommand.Written(it.number(), Set.of(), Set.of()));
             }
         }
     }
@@ -294,7 +221,7 @@ final class SchedulerSimulation implements SchedulerClock {
             if (message.half) {
                 assertThat(message.commitSent || entry.status().needsDeadLetter()).as("not committed").isTrue();
             } else {
-                assertThat(now).as("early").isGreaterThanOrEqualTo(message.earliestMillis);
+                assertThat(now()).as("early").isGreaterThanOrEqualTo(message.earliestMillis);
                 assertThat(lastIds.merge(target + "@" + entry.dueMillis(), entry.id(), Math::max)).as("order").isEqualTo(entry.id());
             }
         });
@@ -311,23 +238,11 @@ final class SchedulerSimulation implements SchedulerClock {
         return payloadEnd++;
     }
 
-    private void report(SchedulerCommand result, int origin) {
-        later(() -> {
-            if (origin == term) {
-                apply(machine.handle(result, now).change());
-            }
-        });
-    }
-
     private boolean sometimes(int oneIn) {
-        return now < FAULTS_END_MILLIS && random.nextInt(oneIn) == 0;
+        return network.fault(1.0 / oneIn);
     }
 
     private void later(Runnable action) {
-        after(random.nextInt(sometimes(15) ? 1_500 : 40), action);
-    }
-
-    private void after(long millis, Runnable action) {
-        events.add(new Event(now + millis, ++sequence, action));
+        network.within(sometimes(15) ? 1_500 : 40, action);
     }
 }

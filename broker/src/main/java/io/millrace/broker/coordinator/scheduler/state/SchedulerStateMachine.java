@@ -164,7 +164,11 @@ public final class SchedulerStateMachine
     }
 
     private SchedulerReply withEntry(long topicId, long id, Function<IndexEntry, SchedulerReply> action) {
-        return table.find(topicId, id).map(action).orElseGet(() -> new SchedulerReply.Found(List.of(), 0));
+        return table.find(topicId, id).map(action).orElseGet(() -> {
+            // A deposed coordinator lacks the newer messages. It cannot commit this record, so it does not respond.
+            append(table.counters());
+            return new SchedulerReply.Found(List.of(), 0);
+        });
     }
 
     private static SchedulerReply found(IndexEntry entry) {

@@ -93,6 +93,10 @@ public final class SchedulerTable {
         return payloads;
     }
 
+    SchedulerRecord counters() {
+        return new SchedulerRecord.Counters(lastId, lastNumber);
+    }
+
     long nextId() {
         return lastId + 1;
     }
@@ -115,7 +119,7 @@ public final class SchedulerTable {
 
     List<SchedulerRecord> snapshot(String key) {
         if (key.equals(COUNTERS)) {
-            return List.of(new SchedulerRecord.Counters(lastId, lastNumber), payloads);
+            return List.of(counters(), payloads);
         } else if (key.startsWith(REQUESTS)) {
             return List.of(Objects.requireNonNull(requests.get(field(key, 0))));
         }
