@@ -41,7 +41,6 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         FORGET_REQUESTS("duplicate"),
         EFFECT_BEFORE_COMMIT("duplicate"),
         FORGET_CANCELLATION("cancelled"),
-        NO_BARRIER("unknown"),
         TRUNCATE_TOO_FAR("lost"),
         REVERSE_BATCH("order");
 
@@ -178,7 +177,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
     private boolean isForgotten(SchedulerRecord record) {
         return record instanceof SchedulerRecord.Entries it
                 ? bug == Bug.FORGET_CANCELLATION && it.entries().size() == 1 && it.entries().get(0).status() == MessageStatus.CANCELLED
-                : (bug == Bug.FORGET_REQUESTS && record instanceof SchedulerRecord.Request) || (bug == Bug.NO_BARRIER && record instanceof SchedulerRecord.Counters);
+                : bug == Bug.FORGET_REQUESTS && record instanceof SchedulerRecord.Request;
     }
 
     // Effects.

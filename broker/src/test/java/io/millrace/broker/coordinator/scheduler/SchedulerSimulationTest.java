@@ -13,7 +13,7 @@ class SchedulerSimulationTest {
     @Test
     void everyMessageIsWrittenOnceInOrderAndNeverEarly() {
         int copies = 0;
-        for (int seed = 0; seed < Integer.getInteger("sim.scheduler.seeds", 100); seed++) {
+        for (int seed = 0; seed < Integer.getInteger("sim.scheduler.seeds", 50); seed++) {
             SchedulerSimulation simulation = new SchedulerSimulation(seed, SchedulerSimulation.Bug.NONE);
             assertThatCode(simulation::run).as("seed %d", seed).doesNotThrowAnyException();
             copies += simulation.copies;

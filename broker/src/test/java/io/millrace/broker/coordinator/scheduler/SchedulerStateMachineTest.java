@@ -45,6 +45,12 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     @Test
+    void unknownIdIsReportedOnlyAfterACommit() {
+        assertThat(machine.handle(new SchedulerCommand.Cancel(TOPIC, 1), now).records())
+                .containsExactly(new SchedulerRecord.Counters(0, 0));
+    }
+
+    @Test
     void cancelWinsOnlyBeforeTheWriteStarts() {
         store(0, 100);
         store(0, 100);
