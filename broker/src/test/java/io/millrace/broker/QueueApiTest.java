@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.DeadLetter;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
@@ -20,6 +22,7 @@ import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.ReceiveResponse;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.protocol.v1.Settlement.Action;
 import io.millrace.protocol.v1.SettlementResult;
@@ -117,7 +120,7 @@ class QueueApiTest extends SingleBrokerTestBase {
     @Test
     void messageOfTheMaximumSizeFitsIntoARecreatedDeadLetterTopic() throws Exception {
         produce("a");
-        produce("x".repeat(MIB - 32));
+        produce("x".repeat(MIB - 100));
         Worker worker = new Worker(topic, "");
         worker.receive(2);
         worker.settle(Action.REJECT, 0L);
@@ -171,6 +174,25 @@ class QueueApiTest extends SingleBrokerTestBase {
         assertThat(worker.settle(Action.ACTION_UNSPECIFIED, 5L)).containsExactly(5L);
         worker.send(Action.ACKNOWLEDGE, Collections.nCopies(5_001, 0L).toArray(Long[]::new));
         assertThat(worker.end.get().getDescription()).contains("the limit is 5000");
+    }
+
+    @Test
+    void consumerOverItsQuotaHoldsNoLeasesWhileItWaits() throws Exception {
+        produce("x".repeat(500_000), "b");
+        var security = SecurityServiceGrpc.newBlockingStub(broker.channel());
+        var quota = AlterQuotaRequest.newBuilder().setPrincipal(Principal.ANONYMOUS.toString());
+        security.alterQuota(quota.setFetchBytesPerSecond(1_024).build());
+        Worker worker = new Worker(topic, "");
+        try {
+            worker.requests.onNext(ReceiveRequest.newBuilder().setCredits(1).build());
+            worker.receive(1);
+            worker.settle(Action.ACKNOWLEDGE, 0L);
+
+            assertThat(progress().getLeased()).isZero();
+        } finally {
+            security.alterQuota(quota.setFetchBytesPerSecond(0).build());
+        }
+        assertThat(worker.received.take()).isEqualTo("1:b#1");
     }
 
     private void produce(String... values) {

@@ -40,6 +40,9 @@ import org.jspecify.annotations.Nullable;
 final class Acquisition {
     private static final int BYTES_MAX = 1 << 20;
 
+    /** Lets one fetch cover a few small messages that are not adjacent. */
+    private static final int READ_BYTES_MIN = 16 << 10;
+
     /** The approximate heap overhead of a decoded record or header. */
     private static final int RECORD_OVERHEAD_BYTES = 128;
 
@@ -109,10 +112,11 @@ final class Acquisition {
                 .acquire(command, waitMillis, deadlineMillis)
                 .thenCompose(acquired -> acquired.leases().isEmpty()
                         ? CompletableFuture.completedFuture(List.of())
-                        : read(acquired, bytesMax));
+                        : read(acquired));
     }
 
-    private CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired, int bytesMax) {
+    private CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
+        int bytesMax = Math.max(READ_BYTES_MIN, acquired.sizeBytes());
         return CompletableFuture.completedFuture(acquired.leases())
                 .thenComposeAsync(leases -> {
                     memory.resize(bytesMax);

@@ -1,9 +1,14 @@
 package io.millrace.broker.coordinator.share.state;
 
 import io.millrace.broker.coordinator.format.StoredDelivery;
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredReceipt;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.coordinator.share.state.ShareCommand.Acquire;
+import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
+import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
+import io.millrace.broker.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -17,12 +22,6 @@ import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
-
-import io.millrace.broker.coordinator.format.StoredDelivery.Status;
-import io.millrace.broker.coordinator.share.state.ShareCommand.Acquire;
-import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
-import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
-import io.millrace.broker.coordinator.share.state.ShareEffect.Outcome;
 
 /**
  * The deliveries of one group. The states extend those of KIP-932 with retry delays and dead letters.
@@ -76,7 +75,8 @@ final class LeaseManager {
         state.count(Outcome.DELIVERED, chosen.size());
         return new ShareReply.Acquired(
                 chosen.stream().map(message -> new ShareReply.Lease(message.location(), message.delivery.getCount())).toList(),
-                leaseMillis);
+                leaseMillis,
+                chosen.stream().mapToInt(message -> message.stored.getSizeBytes()).sum());
     }
 
     /** Takes from as few partitions as possible, oldest first. A probe is a partition's newest message instead. */
@@ -130,7 +130,7 @@ final class LeaseManager {
                 return;
             } else if (deliverableTo(entry.getValue().request()).findAny().isPresent()) {
                 context.completions.add(new StateChange.Completion<>(
-                        entry.getKey(), new ShareReply.Acquired(List.of(), state.settings.leaseMillis())));
+                        entry.getKey(), new ShareReply.Acquired(List.of(), state.settings.leaseMillis(), 0)));
                 entries.remove();
                 remaining--;
             }

@@ -17,7 +17,8 @@ public sealed interface ShareReply {
     /** @param deliveryCount the number of this delivery, starting at 1 */
     record Lease(MessageLocation location, int deliveryCount) {}
 
-    record Acquired(List<Lease> leases, int leaseMillis) implements ShareReply {}
+    /** @param sizeBytes the total size of the messages, which is enough to read them */
+    record Acquired(List<Lease> leases, int leaseMillis, int sizeBytes) implements ShareReply {}
 
     /** @param notLeased for each action, the offsets that the member does not hold */
     record Settled(List<List<Long>> notLeased) implements ShareReply {}
