@@ -11,18 +11,18 @@ import io.millrace.broker.coordinator.route.state.RouteRecord;
 import io.millrace.broker.coordinator.route.state.RouteReply;
 import io.millrace.broker.coordinator.route.state.RouteStateMachine;
 import io.millrace.broker.coordinator.route.state.StepResult;
-import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.coordinator.simulation.RuntimeBug;
+import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.transfer.TargetRules;
 import io.millrace.broker.coordinator.transfer.model.ReadResult;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
-import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
-import java.io.IOException;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -42,20 +42,19 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class RouteSimulationTest {
     private static final int SEEDS = Integer.getInteger("sim.routes.seeds", 100);
-    private static final RouteRecordCodec CODEC = new RouteRecordCodec();
     private static final RouteDefinition ROUTE = new RouteDefinition("r", "id", "a", 1, "b", 2, "");
 
     enum Bug {
         NONE,
         WRITE_BEFORE_COMMIT,
         INTENT_NOT_STORED,
-        NUMBER_NOT_STORED,
+        PROGRESS_NOT_IN_CHECKPOINT,
         CURRENT_PARTITION_COUNT,
         TIMEOUT_IS_SUCCESS
     }
 
     @Test
-    void everyAcceptedRecordIsCopiedOnceAndInOrder() throws IOException {
+    void everyAcceptedRecordIsCopiedOnceAndInOrder() {
         run(Bug.NONE, SEEDS);
     }
 
@@ -65,7 +64,7 @@ class RouteSimulationTest {
         assertThatThrownBy(() -> run(bug, 200)).isInstanceOf(AssertionError.class).hasMessageContaining("copies");
     }
 
-    private static void run(Bug bug, int seeds) throws IOException {
+    private static void run(Bug bug, int seeds) {
         for (int seed = 0; seed < seeds; seed++) {
             new Run(seed, bug).check();
         }
@@ -74,25 +73,21 @@ class RouteSimulationTest {
     private static final class Run {
         private record Target(ProducerState producers, List<StoredRecord> records) {}
 
-        private static final int RECORDS = 60;
+        private static final int RECORDS = 120;
 
         final int seed;
         final Bug bug;
         final Random random;
         final List<List<StoredRecord>> sources = List.of(new ArrayList<>(), new ArrayList<>());
         final Map<Integer, Target> targets = new TreeMap<>();
-        final List<Bytes> log = new ArrayList<>();
-        final ArrayDeque<StateChange<RouteRecord, RouteReply>> uncommitted = new ArrayDeque<>();
-        final List<Runnable> network = new ArrayList<>();
-        RouteStateMachine machine = new RouteStateMachine();
+        final SimulatedNetwork network;
         int targetPartitions = 2;
-        boolean faults = true;
-        long now;
 
         Run(int seed, Bug bug) {
             this.seed = seed;
             this.bug = bug;
-            this.random = new Random(seed);
+            this.network = new SimulatedNetwork(seed);
+            this.random = network.random;
             for (int partition = 0; partition < sources.size(); partition++) {
                 for (int offset = 0; offset < RECORDS; offset++) {
                     Bytes key = random.nextInt(5) == 0 ? null : Bytes.utf8(partition + "-" + random.nextInt(4));
@@ -101,23 +96,21 @@ class RouteSimulationTest {
             }
         }
 
-        void check() throws IOException {
-            handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)));
-            commit();
-            for (int i = 0; i < 600; i++) {
-                switch (random.nextInt(50)) {
-                    case 0, 1 -> failOver();
-                    case 2 -> handle(new RouteCommand.SetPaused("r", "id", random.nextInt(3) == 0));
-                    case 3 -> targetPartitions++;
-                    case 4 -> checkpoint();
-                    default -> step();
-                }
-            }
-            faults = false;
-            handle(new RouteCommand.SetPaused("r", "id", false));
-            for (int i = 0; i < 1_500; i++) {
-                step();
-            }
+        void check() {
+            RuntimeBug<RouteRecord> planted = new RuntimeBug<>(
+                    false, bug == Bug.WRITE_BEFORE_COMMIT, false, false,
+                    record -> bug == Bug.INTENT_NOT_STORED && record instanceof RouteRecord.Progress it && !it.pending().isEmpty(),
+                    record -> bug == Bug.PROGRESS_NOT_IN_CHECKPOINT && record instanceof RouteRecord.Progress);
+            var coordinator = new SimulatedCoordinator<>(network, new RouteCoordinator(), planted, this::start, record -> {});
+            coordinator.start(new RouteStateMachine().handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)), 0).records(), 200);
+            network.faultEvery(300, () -> coordinator.handle(new RouteCommand.SetPaused("r", "id", network.chance(0.3)), reply -> {}));
+            network.faultEvery(1_000, () -> targetPartitions++);
+            network.runFor(4_000);
+            network.heal();
+            network.runFor(1_000);
+            coordinator.handle(new RouteCommand.SetPaused("r", "id", false), reply -> {});
+            network.runFor(5_000);
+
             List<StoredRecord> expected =
                     sources.stream().flatMap(List::stream).filter(it -> it.key() != null).toList();
             assertThat(targets.values().stream().flatMap(it -> it.records().stream()))
@@ -130,77 +123,14 @@ class RouteSimulationTest {
                                 .as("order of copies, seed %d", seed)
                                 .isSortedAccordingTo(Comparator.comparingLong(StoredRecord::offset)));
             }
-            var summary = (RouteReply.Summary) machine.handle(new RouteCommand.Describe("r"), now).reply();
+            var summary = (RouteReply.Summary) coordinator.inspect(new RouteCommand.Describe("r"));
             assertThat(summary.counts().routed()).as("seed %d", seed).isEqualTo(expected.size());
             assertThat(summary.counts().rejected()).as("seed %d", seed).isEqualTo(2L * RECORDS - expected.size());
         }
 
-        void step() {
-            now += 100;
-            apply(machine.expire(now));
-            if (random.nextInt(3) == 0) {
-                commit();
-            } else if (!network.isEmpty()) {
-                network.remove(random.nextInt(network.size())).run();
-            }
-        }
-
-        void handle(RouteCommand command) {
-            apply(machine.handle(command, now).change());
-        }
-
-        void apply(StateChange<RouteRecord, RouteReply> change) {
-            uncommitted.add(change);
-            if (bug == Bug.WRITE_BEFORE_COMMIT) {
-                startEffects(change);
-            }
-        }
-
-        void commit() {
-            while (!uncommitted.isEmpty()) {
-                var change = uncommitted.removeFirst();
-                change.records().forEach(record -> log.add(CODEC.encode(stored(record))));
-                if (bug != Bug.WRITE_BEFORE_COMMIT) {
-                    startEffects(change);
-                }
-            }
-        }
-
-        RouteRecord stored(RouteRecord record) {
-            return record instanceof RouteRecord.Progress it
-                    ? new RouteRecord.Progress(
-                            "r", it.partition(), it.nextOffset(),
-                            bug == Bug.NUMBER_NOT_STORED ? 0 : it.writeNumber(),
-                            bug == Bug.INTENT_NOT_STORED ? List.of() : it.pending(),
-                            it.targetPartitions(), it.counts())
-                    : record;
-        }
-
-        void checkpoint() {
-            commit();
-            log.subList(0, random.nextInt(log.size() + 1)).clear();
-            machine.snapshot("r").forEach(record -> log.add(CODEC.encode(record)));
-        }
-
-        void failOver() throws IOException {
-            uncommitted.clear();
-            machine = new RouteStateMachine();
-            for (Bytes value : log) {
-                machine.replay(CODEC.decode("r", value).orElseThrow());
-            }
-            apply(machine.metadataChanged(ClusterMetadata.EMPTY, now));
-        }
-
-        void startEffects(StateChange<RouteRecord, RouteReply> change) {
-            RouteStateMachine origin = machine;
-            for (var effect : change.effects()) {
-                if (effect instanceof RouteEffect.Step step) {
-                    network.add(() -> perform(step, result -> network.add(() -> {
-                        if (origin.equals(machine)) {
-                            handle(step.ended(result));
-                        }
-                    })));
-                }
+        void start(Effect effect, Consumer<RouteCommand> report) {
+            if (effect instanceof RouteEffect.Step step) {
+                network.within(30, () -> perform(step, result -> report.accept(step.ended(result))));
             }
         }
 
@@ -226,9 +156,9 @@ class RouteSimulationTest {
             boolean timedOut = false;
             for (var batch : RouteWorker.byTarget(intent, records).entrySet()) {
                 Runnable write = () -> write(step.writeId(), batch.getKey(), batch.getValue());
-                if (faults && random.nextInt(6) == 0) {
+                if (network.fault(0.1)) {
                     timedOut = true;
-                    network.add(random.nextBoolean() ? write : () -> {});
+                    network.within(SimulatedNetwork.DELAY_MILLIS_MAX, random.nextBoolean() ? write : () -> {});
                 } else {
                     write.run();
                 }
@@ -243,7 +173,7 @@ class RouteSimulationTest {
                     partition, p -> new Target(new ProducerState(Optional.empty()), new ArrayList<>()));
             WriteId shifted = new WriteId(id.writer(), id.number() + Short.MAX_VALUE - 5); // so that the epoch wraps
             var batch = Optional.of(new ProducerBatch(shifted.producerId(), shifted.epoch(), 0, records.size()));
-            if (target.producers().propose(batch, records.size(), List.of(), target.records().size(), now)
+            if (target.producers().propose(batch, records.size(), List.of(), target.records().size(), 0)
                     instanceof WriteVerdict.Append) {
                 target.records().addAll(records);
             }
