@@ -47,6 +47,7 @@ import picocli.CommandLine.Parameters;
             "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers),"
                     + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;"
                     + " not for NATS).",
+            "Scenario of 'queues': 16 consumers share a backlog in 8 partitions, and acknowledge each message.",
             "Scenario of 'transactions': 8 producers commit 10 records over 3 partitions at a time, with Kafka's"
                     + " client (millrace-kafka, kafka and kafka-flushed).",
             "",
@@ -76,7 +77,7 @@ final class BenchMain implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "WORK",
             defaultValue = "writes",
-            description = "'writes', 'reads' or 'transactions'. Default: writes.")
+            description = "'writes', 'reads', 'queues' or 'transactions'. Default: writes.")
     private Scenario.Workload work = Scenario.Workload.WRITES;
 
     @Option(
@@ -334,6 +335,7 @@ final class BenchMain implements Callable<Integer> {
                 Scenario.LATENCY,
                 Scenario.READ_12P,
                 Scenario.DELIVERY,
+                Scenario.QUEUES,
                 Scenario.TRANSACTIONS)) {
             for (SystemUnderTest system : measured) {
                 if (scenarios.stream().noneMatch(scenario::warmsUp) || !scenario.kind.supports(system)) {

@@ -40,6 +40,7 @@ final class Driver {
                 case FAN_OUT -> reads.fanOut();
                 case DELIVERY -> reads.delivery();
                 case REBALANCE -> new RebalanceScenario(client, task).run();
+                case QUEUES -> new QueueScenario(client, task).run();
                 case TRANSACTIONS -> new TransactionScenario((KafkaLoadClient) client, task).run();
             };
         } finally {

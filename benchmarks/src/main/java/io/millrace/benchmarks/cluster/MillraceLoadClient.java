@@ -8,12 +8,15 @@ import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Idempotence;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.IntConsumer;
 
 /**
@@ -95,6 +98,21 @@ final class MillraceLoadClient implements LoadClient {
         consumer.subscribe(List.of(topic));
         return new PollingThread(consumer, wait -> consumer.poll(wait)
                 .forEach(record -> handler.accept(record.topicPartition().partition())));
+    }
+
+    @Override
+    public void createQueue(String topic, int partitions) {
+        client.queueAdmin().alterGroup(topic, Map.of("auto.offset.reset", "earliest"));
+    }
+
+    @Override
+    public Receiver receiveFromQueue(String topic, int partition, IntConsumer handler) {
+        QueueConsumer consumer = client.queue(topic, topic);
+        return new PollingThread(consumer, wait -> {
+            List<QueueMessage> messages = consumer.receive(QueueScenario.MESSAGES_MAX, wait);
+            messages.stream().map(QueueMessage::ack).toList().forEach(CompletableFuture::join);
+            handler.accept(messages.size());
+        });
     }
 
     @Override

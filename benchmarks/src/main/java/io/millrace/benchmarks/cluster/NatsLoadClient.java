@@ -4,9 +4,14 @@ import io.millrace.cli.load.LoadGenerator;
 import io.nats.client.Connection;
 import io.nats.client.Dispatcher;
 import io.nats.client.JetStream;
+import io.nats.client.JetStreamSubscription;
+import io.nats.client.Message;
 import io.nats.client.Nats;
 import io.nats.client.Options;
+import io.nats.client.PullSubscribeOptions;
 import io.nats.client.PushSubscribeOptions;
+import io.nats.client.api.AckPolicy;
+import io.nats.client.api.ConsumerConfiguration;
 import io.nats.client.api.StorageType;
 import io.nats.client.api.StreamConfiguration;
 import java.time.Duration;
@@ -116,6 +121,35 @@ final class NatsLoadClient implements LoadClient {
     @Override
     public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
         throw new UnsupportedOperationException("JetStream has no consumer groups");
+    }
+
+    /** Creates a durable pull consumer for each stream. It has the stream's three replicas. */
+    @Override
+    public void createQueue(String topic, int partitions) throws Exception {
+        ConsumerConfiguration consumer = ConsumerConfiguration.builder()
+                .durable(topic)
+                .ackPolicy(AckPolicy.Explicit)
+                .maxAckPending(PENDING_MAX)
+                .build();
+        for (int partition = 0; partition < partitions; partition++) {
+            connection.jetStreamManagement().addOrUpdateConsumer(stream(topic, partition), consumer);
+        }
+    }
+
+    /** Waits only for the last acknowledgement of a batch, because the server processes them in order. */
+    @Override
+    public Receiver receiveFromQueue(String topic, int partition, IntConsumer handler) throws Exception {
+        JetStreamSubscription subscription =
+                connection.jetStream().subscribe(null, PullSubscribeOptions.bind(stream(topic, partition), topic));
+        return new PollingThread(subscription::unsubscribe, wait -> {
+            // A full batch returns at once. A short wait would expire pull requests under load.
+            List<Message> messages = subscription.fetch(QueueScenario.MESSAGES_MAX, Duration.ofSeconds(1));
+            if (!messages.isEmpty()) {
+                messages.subList(0, messages.size() - 1).forEach(Message::ack);
+                messages.get(messages.size() - 1).ackSync(Duration.ofSeconds(30));
+            }
+            handler.accept(messages.size());
+        });
     }
 
     @Override

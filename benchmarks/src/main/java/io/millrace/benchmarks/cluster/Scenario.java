@@ -20,12 +20,14 @@ enum Scenario {
     FAN_OUT("fan-out", Kind.FAN_OUT, 1_024, 1),
     DELIVERY("delivery", Kind.DELIVERY, 1_024, 1),
     REBALANCE("rebalance", Kind.REBALANCE, 1_024, 12),
+    QUEUES("queues", Kind.QUEUES, 1_024, QueueScenario.PARTITIONS),
     TRANSACTIONS("transactions", Kind.TRANSACTIONS, 1_024, TransactionScenario.PARTITIONS);
 
     /** A group of scenarios that is selected on the command line. */
     enum Workload {
         WRITES,
         READS,
+        QUEUES,
         TRANSACTIONS;
 
         List<Scenario> scenarios() {
@@ -36,6 +38,10 @@ enum Scenario {
 
         /** Returns the default systems. Reads do not depend on flushing, so they omit the flush variants. */
         List<SystemUnderTest> systems() {
+            if (this == QUEUES) {
+                return List.of(
+                        SystemUnderTest.MILLRACE, SystemUnderTest.MILLRACE_KAFKA, SystemUnderTest.KAFKA, SystemUnderTest.NATS);
+            }
             return Stream.of(SystemUnderTest.values())
                     .filter(system ->
                             this == TRANSACTIONS ? system.usesKafkaClient() : this == WRITES || system.isDefault())
@@ -65,6 +71,8 @@ enum Scenario {
          * members, two more join, and then two leave.
          */
         REBALANCE(Workload.READS),
+        /** {@value QueueScenario#CONSUMERS} consumers share a backlog, and acknowledge each message. */
+        QUEUES(Workload.QUEUES),
         /**
          * {@value TransactionScenario#PRODUCERS} producers commit transactions of {@value TransactionScenario#RECORDS}
          * records over {@value TransactionScenario#PARTITIONS} partitions. The commit latency includes sending the
@@ -80,6 +88,10 @@ enum Scenario {
 
         /** Returns whether the system supports this scenario. JetStream has neither partitions nor consumer groups. */
         boolean supports(SystemUnderTest system) {
+            if (this == QUEUES) {
+                // These two differ only in a setting of the topic, which does not apply to acknowledgements.
+                return system != SystemUnderTest.KAFKA_FLUSHED && system != SystemUnderTest.MILLRACE_UNFLUSHED;
+            }
             if (this == TRANSACTIONS) {
                 return system.usesKafkaClient();
             }
@@ -118,6 +130,8 @@ enum Scenario {
                             Metric.PAUSE_BASELINE,
                             Metric.REBALANCE_TIME,
                             Metric.MOVED);
+                case QUEUES ->
+                    List.of(Metric.RECORDS_PER_SECOND, Metric.SERVER_CPU, Metric.CLIENT_CPU, Metric.SERVER_RSS);
                 case TRANSACTIONS ->
                     List.of(Metric.TRANSACTIONS_PER_SECOND, Metric.COMMIT_P50, Metric.COMMIT_P99, Metric.SERVER_CPU);
                 case BATCH ->

@@ -1,6 +1,5 @@
 package io.millrace.broker.api.share;
 
-import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 
 /**
@@ -10,7 +9,7 @@ import java.util.List;
  * @param bytesMax the limit for the uncompressed records, which the first record may exceed
  * @param waitMillis how long to wait if no message is available
  */
-public record AcquireLimits(List<PartitionKey> partitions, int messagesMax, int bytesMax, long waitMillis) {
+public record AcquireLimits(List<SharedPartition> partitions, int messagesMax, int bytesMax, long waitMillis) {
     public AcquireLimits {
         partitions = List.copyOf(partitions);
     }

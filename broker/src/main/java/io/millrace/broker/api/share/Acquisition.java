@@ -12,7 +12,6 @@ import io.millrace.broker.coordinator.share.state.ShareReply.Lease;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.record.RecordBatch;
@@ -26,7 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -105,7 +103,7 @@ final class Acquisition {
                 member.group(),
                 member.memberId(),
                 topicNames.keySet(),
-                Set.copyOf(limits.partitions()),
+                limits.partitions().stream().map(SharedPartition::key).collect(Collectors.toSet()),
                 limits.messagesMax(),
                 bytesMax);
         return backend.coordinators()
@@ -179,8 +177,8 @@ final class Acquisition {
         return List.copyOf(deliveries.values());
     }
 
-    private PartitionTarget targetOf(PartitionKey key) {
-        return new PartitionTarget(Objects.requireNonNull(topicNames.get(key.topicId())), key.topicId(), key.partition());
+    private SharedPartition targetOf(PartitionKey key) {
+        return new SharedPartition(Objects.requireNonNull(topicNames.get(key.topicId())), key.topicId(), key.partition());
     }
 
     /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */

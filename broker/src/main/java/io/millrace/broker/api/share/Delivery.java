@@ -1,6 +1,5 @@
 package io.millrace.broker.api.share;
 
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.List;
 
@@ -11,4 +10,4 @@ import java.util.List;
  * @param deliveryCounts for each record, the number of this delivery, starting at 1
  */
 public record Delivery(
-        PartitionTarget partition, List<StoredRecord> records, List<Integer> deliveryCounts, int leaseMillis) {}
+        SharedPartition partition, List<StoredRecord> records, List<Integer> deliveryCounts, int leaseMillis) {}

@@ -6,6 +6,7 @@ import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.share.ShareCoordinatorClient;
 import io.millrace.broker.coordinator.share.state.ShareReply;
+import io.millrace.broker.coordinator.share.state.ShareSettings;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -27,6 +28,9 @@ import java.util.concurrent.CompletionStage;
 
 /** The administration of share groups. {@code queues.proto} documents the operations and errors. Thread-safe. */
 public final class ShareAdminApi {
+    /** The default value of each setting of a share group. */
+    public static final Map<String, String> DEFAULT_SETTINGS = ShareSettings.DEFAULT.values();
+
     private final ShareBackend backend;
     private final AccessControl access;
     private final ShareCoordinatorClient coordinators;

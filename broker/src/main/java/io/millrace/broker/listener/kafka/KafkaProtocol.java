@@ -8,6 +8,7 @@ import io.millrace.broker.listener.kafka.group.GroupHandlers;
 import io.millrace.broker.listener.kafka.records.RecordHandlers;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.broker.listener.kafka.share.ShareHandlers;
 import io.millrace.broker.listener.kafka.transaction.TransactionHandlers;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
@@ -58,6 +59,7 @@ public final class KafkaProtocol implements ClientProtocol {
         ConsumerGroupHandlers.register(handlers, apis);
         GroupHandlers.register(handlers, apis);
         TransactionHandlers.register(handlers, apis);
+        ShareHandlers.register(handlers, apis);
         return handlers;
     }
 

@@ -39,7 +39,7 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The handlers of DescribeConfigs, AlterConfigs and IncrementalAlterConfigs, for topics and brokers. */
+/** The handlers of DescribeConfigs, AlterConfigs and IncrementalAlterConfigs, for topics, brokers and groups. */
 final class ConfigHandlers {
     private record Operation(String name, @Nullable OpType type, @Nullable String value) {}
 
@@ -52,10 +52,12 @@ final class ConfigHandlers {
 
     private final Apis apis;
     private final LiveSettings live;
+    private final GroupConfigs groups;
 
     ConfigHandlers(Apis apis, LiveSettings live) {
         this.apis = apis;
         this.live = live;
+        this.groups = new GroupConfigs(apis);
     }
 
     /** Returns a config that is its own first synonym, as in Kafka. */
@@ -108,7 +110,8 @@ final class ConfigHandlers {
                     }
                     return BrokerConfigs.ofBroker(described, live.get());
                 });
-            case GROUP, CLIENT_METRICS, BROKER_LOGGER -> CompletableFuture.completedFuture(List.of());
+            case GROUP -> groups.describe(resource.resourceName(), context);
+            case CLIENT_METRICS, BROKER_LOGGER -> CompletableFuture.completedFuture(List.of());
             case UNKNOWN -> throw unsupported(resource.resourceType());
         };
     }
@@ -204,6 +207,7 @@ final class ConfigHandlers {
             return switch (ConfigResource.Type.forId(alteration.type())) {
                 case TOPIC -> alterTopic(alteration, validateOnly, context).thenAccept(done -> {});
                 case BROKER -> alterBroker(alteration, validateOnly, context).thenAccept(done -> {});
+                case GROUP -> alterGroup(alteration, validateOnly, context);
                 default -> throw unsupported(alteration.type());
             };
         };
@@ -253,6 +257,18 @@ final class ConfigHandlers {
         });
     }
 
+    private CompletionStage<Void> alterGroup(Alteration alteration, boolean validateOnly, RequestContext context) {
+        if (validateOnly || !alteration.incremental()) {
+            throw new Refusal(
+                    Errors.INVALID_REQUEST, "Group configs require IncrementalAlterConfigs without validate_only.");
+        }
+        ConfigChange change = new ConfigChange();
+        for (Operation one : alteration.operations()) {
+            change.add(GroupConfigs.settingName(one.name()), one.type(), one.value(), name -> Optional.empty());
+        }
+        return groups.alter(alteration.name(), change, context);
+    }
+
     private CompletionStage<DescribeBrokerConfigResponse> describeBroker(RequestContext context) {
         return apis.clusterAdmin().describeBrokerConfig(DescribeBrokerConfigRequest.getDefaultInstance(), context);
     }
@@ -271,6 +287,6 @@ final class ConfigHandlers {
         return new Refusal(
                 Errors.INVALID_REQUEST,
                 "The resource type " + ConfigResource.Type.forId(type)
-                        + " is not supported. Only topics and brokers have configs.");
+                        + " is not supported. Only topics, brokers and groups have configs.");
     }
 }

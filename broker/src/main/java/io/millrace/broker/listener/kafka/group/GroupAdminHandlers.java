@@ -15,6 +15,8 @@ import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.protocol.v1.DeleteShareGroupRequest;
+import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData.DeletableGroupResult;
@@ -36,11 +38,13 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** The handlers of FindCoordinator, DescribeGroups, ListGroups and DeleteGroups. */
 final class GroupAdminHandlers {
     private static final byte GROUP_KEY_TYPE = 0;
     private static final byte TRANSACTION_KEY_TYPE = 1;
+    private static final String SHARE_TYPE = "share";
     private static final int FIND_BATCH_VERSION = 4;
     private static final int DESCRIBE_NOT_FOUND_VERSION = 6;
 
@@ -73,7 +77,7 @@ final class GroupAdminHandlers {
                 new Coordinator().setKey(key).setNodeId(-1).setPort(-1).setErrorMessage(null);
         if (keyType != GROUP_KEY_TYPE && keyType != TRANSACTION_KEY_TYPE) {
             return CompletableFuture.completedFuture(result.setErrorCode(Errors.INVALID_REQUEST.code())
-                    .setErrorMessage(request.entryMessage(() -> "Millrace does not support share groups.")));
+                    .setErrorMessage(request.entryMessage(() -> "The key type must be 0 or 1.")));
         }
         return call(
                 request,
@@ -145,9 +149,12 @@ final class GroupAdminHandlers {
         ListGroupsResponseData response = new ListGroupsResponseData();
         return call(
                 request,
-                () -> apis.classicGroups().listLocal(request.context()),
-                groups -> response.setGroups(groups.stream()
-                        .map(GroupAdminHandlers::listed)
+                () -> apis.classicGroups()
+                        .listLocal(request.context())
+                        .thenCombine(
+                                listShareGroups(data, request.context()),
+                                (local, shared) -> Stream.concat(local.stream().map(GroupAdminHandlers::listed), shared)),
+                groups -> response.setGroups(groups
                         .filter(group -> states.test(group.groupState()) && types.test(group.groupType()))
                         .toList()),
                 // Clients send this request to each broker, and retry it only after this error.
@@ -155,6 +162,21 @@ final class GroupAdminHandlers {
                         code(error) == Errors.NOT_COORDINATOR.code()
                                 ? Errors.COORDINATOR_LOAD_IN_PROGRESS.code()
                                 : code(error)));
+    }
+
+    /** Every broker lists all share groups. Older clients would show duplicates, so a request must name the type. */
+    private CompletionStage<Stream<ListedGroup>> listShareGroups(ListGroupsRequestData data, RequestContext caller) {
+        if (data.typesFilter().stream().noneMatch(SHARE_TYPE::equalsIgnoreCase)) {
+            return CompletableFuture.completedFuture(Stream.empty());
+        }
+        return apis.queues()
+                .admin()
+                .listShareGroups(ListShareGroupsRequest.getDefaultInstance(), caller)
+                .thenApply(all -> all.getGroupsList().stream().map(group -> new ListedGroup()
+                        .setGroupId(group.getGroup())
+                        .setProtocolType(SHARE_TYPE)
+                        .setGroupType(SHARE_TYPE)
+                        .setGroupState(GroupCalls.shareGroupState(group.getMembers()))));
     }
 
     private static Predicate<String> filter(List<String> accepted) {
@@ -187,14 +209,23 @@ final class GroupAdminHandlers {
         };
     }
 
+    /** Deletes the consumer group, or else the share group, because the request does not name a type. */
+    private CompletionStage<Void> deleteGroup(String group, RequestContext caller) {
+        var shareGroup = DeleteShareGroupRequest.newBuilder().setGroup(group).build();
+        return apis.groups()
+                .deleteGroup(DeleteGroupRequest.newBuilder().setGroup(group).build(), caller)
+                .thenAccept(done -> {})
+                .exceptionallyCompose(thrown -> KafkaErrors.isUnknownGroup(thrown)
+                        ? apis.queues().admin().deleteShareGroup(shareGroup, caller).thenAccept(done -> {})
+                        : CompletableFuture.failedFuture(thrown));
+    }
+
     CompletionStage<DeleteGroupsResponseData> delete(DeleteGroupsRequestData data, KafkaRequest request) {
         return each(request.context(), data.groupsNames().stream().distinct(), (group, caller) -> {
-                    DeleteGroupRequest delete =
-                            DeleteGroupRequest.newBuilder().setGroup(group).build();
                     DeletableGroupResult result = new DeletableGroupResult().setGroupId(group);
                     return call(
                             request,
-                            () -> apis.groups().deleteGroup(delete, caller),
+                            () -> deleteGroup(group, caller),
                             done -> result,
                             error -> result.setErrorCode(
                                     error instanceof ApiError.UnstableOffsets

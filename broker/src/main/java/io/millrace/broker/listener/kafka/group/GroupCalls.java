@@ -15,14 +15,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The conversions that the group handlers share, such as Kafka's error code for a failure. */
-final class GroupCalls {
+public final class GroupCalls {
     private GroupCalls() {}
 
     /**
      * Returns the code for an error of a whole group. Every temporary failure becomes NOT_COORDINATOR, because that is
      * the only retriable code that all clients accept in all group responses.
      */
-    static short code(ApiError error) {
+    public static short code(ApiError error) {
         if (error instanceof ApiError.InvalidRequest invalid && invalid.field().equals("group")) {
             return Errors.INVALID_GROUP_ID.code();
         } else if (error instanceof ApiError.FencedMemberEpoch) {
@@ -33,12 +33,17 @@ final class GroupCalls {
     }
 
     /** Returns a bit for each operation that the caller may perform on the group (KIP-430). */
-    static int authorizedOperations(AccessControl access, String group, KafkaRequest request) {
+    public static int authorizedOperations(AccessControl access, String group, KafkaRequest request) {
         return Stream.of(Operation.READ, Operation.DELETE, Operation.DESCRIBE)
                 .filter(operation -> access.allows(request.context(), operation, Resource.group(group)))
                 .mapToInt(
                         operation -> 1 << AclOperation.valueOf(operation.name()).code())
                 .sum();
+    }
+
+    /** Returns Kafka's name for the state of a share group, which never rebalances. */
+    public static String shareGroupState(int members) {
+        return members == 0 ? "Empty" : "Stable";
     }
 
     static short code(ClassicError error) {

@@ -17,6 +17,7 @@ public final class ConnectionResources {
             ResponseMemoryPool responseMemory) {}
 
     private final Factory factory;
+    private final ConnectionState state = new ConnectionState();
     private final RequestContext caller;
     private final ResponseMemoryPool.Account responseMemory;
     private @Nullable WriteContext writes;
@@ -26,6 +27,10 @@ public final class ConnectionResources {
         this.factory = factory;
         this.caller = caller;
         this.responseMemory = factory.responseMemory().open(caller.connection().key());
+    }
+
+    ConnectionState state() {
+        return state;
     }
 
     RequestContext caller() {

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka.request;
 
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 
@@ -77,6 +78,12 @@ public final class KafkaErrors {
             case LAST_SUPER_USER, POLICY_VIOLATION -> Errors.POLICY_VIOLATION;
             case INTERNAL_ERROR, ERROR_REASON_UNSPECIFIED, UNRECOGNIZED -> Errors.UNKNOWN_SERVER_ERROR;
         };
+    }
+
+    /** Returns whether an operation failed because its group does not exist. */
+    public static boolean isUnknownGroup(Throwable thrown) {
+        return ApiException.unwrap(thrown) instanceof ApiException failure
+                && of(failure.error()) == Errors.GROUP_ID_NOT_FOUND;
     }
 
     /** Returns the text for a response's error message. It is truncated and escaped. */

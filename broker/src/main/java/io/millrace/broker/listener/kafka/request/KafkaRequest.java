@@ -83,6 +83,10 @@ public final class KafkaRequest {
         return resources.responseMemory();
     }
 
+    public ConnectionState connectionState() {
+        return resources.state();
+    }
+
     /** Runs an action once, when the response has been written, omitted or discarded. It must not block. */
     public void onResponseWritten(Runnable action) {
         var unused = written.thenRun(action);

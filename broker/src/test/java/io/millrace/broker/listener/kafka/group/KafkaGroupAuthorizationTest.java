@@ -43,6 +43,10 @@ import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData;
 import io.millrace.shaded.kafka.common.message.OffsetFetchRequestData.OffsetFetchRequestTopic;
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData;
 import io.millrace.shaded.kafka.common.message.OffsetFetchResponseData.OffsetFetchResponseTopic;
+import io.millrace.shaded.kafka.common.message.ShareFetchRequestData;
+import io.millrace.shaded.kafka.common.message.ShareFetchResponseData;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData;
 import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestPartition;
 import io.millrace.shaded.kafka.common.message.TxnOffsetCommitRequestData.TxnOffsetCommitRequestTopic;
@@ -108,6 +112,11 @@ class KafkaGroupAuthorizationTest {
             assertThat(alice.call(new LeaveGroupRequestData().setGroupId("secret"), 5, LeaveGroupResponseData.class)
                             .errorCode())
                     .isEqualTo(GROUP_DENIED);
+            assertThat(shareHeartbeat(alice, "secret", "granted")).isEqualTo(GROUP_DENIED);
+            assertThat(shareHeartbeat(alice, "granted", "secret")).isEqualTo(TOPIC_DENIED);
+            var shareFetch = new ShareFetchRequestData().setGroupId("secret").setMemberId("member");
+            assertThat(alice.call(shareFetch, 2, ShareFetchResponseData.class).errorCode())
+                    .isEqualTo(GROUP_DENIED);
             assertThat(commit(alice, "secret")).containsOnly(GROUP_DENIED);
             assertThat(commit(alice, "granted")).containsExactly(NONE, TOPIC_DENIED);
             assertThat(commitInTransaction(alice, "granted", "granted"))
@@ -164,6 +173,14 @@ class KafkaGroupAuthorizationTest {
         return client.call(commit, 9, OffsetCommitResponseData.class).topics().stream()
                 .map(topic -> topic.partitions().get(0).errorCode())
                 .toList();
+    }
+
+    private static short shareHeartbeat(KafkaTestClient client, String group, String topic) throws IOException {
+        var join = new ShareGroupHeartbeatRequestData()
+                .setGroupId(group)
+                .setMemberId("member")
+                .setSubscribedTopicNames(List.of(topic));
+        return client.call(join, 1, ShareGroupHeartbeatResponseData.class).errorCode();
     }
 
     private static short commitInTransaction(KafkaTestClient client, String group, String topic) throws IOException {

@@ -1,0 +1,74 @@
+package io.millrace.broker.listener.kafka.share;
+
+import io.millrace.broker.api.share.SharedPartition;
+import io.millrace.broker.error.ApiError;
+import io.millrace.protocol.v1.Settlement;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** The acknowledgements of one request, as offsets by partition and action. Not thread-safe. */
+final class AcknowledgementBatches {
+    /** A batch of a few bytes can name any number of offsets. */
+    static final int OFFSETS_MAX = 5_000;
+
+    /** The actions by Kafka's acknowledge type. Type 0 is a gap, which finishes an offset that has no record. */
+    private static final List<Settlement.Action> ACTIONS = List.of(
+            Settlement.Action.ACKNOWLEDGE,
+            Settlement.Action.ACKNOWLEDGE,
+            Settlement.Action.RELEASE,
+            Settlement.Action.REJECT,
+            Settlement.Action.RENEW);
+
+    private final Map<SessionPartition, Map<Settlement.Action, Settlement.Builder>> settlements = new LinkedHashMap<>();
+    private final Map<SessionPartition, Long> lastOffsets = new HashMap<>();
+    private int offsets;
+
+    /**
+     * Adds a batch.
+     *
+     * @param types one type for all offsets, or one for each
+     * @throws io.millrace.broker.error.ApiException INVALID_REQUEST if the batch is malformed or exceeds the limit
+     */
+    void add(SessionPartition partition, long firstOffset, long lastOffset, List<Byte> types) {
+        require(
+                firstOffset > lastOffsets.getOrDefault(partition, -1L) && lastOffset >= firstOffset,
+                "must have ascending offsets that are not negative");
+        require(lastOffset - firstOffset < OFFSETS_MAX - offsets, "must have at most " + OFFSETS_MAX + " offsets");
+        int count = (int) (lastOffset - firstOffset) + 1;
+        require(types.size() == 1 || types.size() == count, "must have one type, or one for each offset");
+        offsets += count;
+        lastOffsets.put(partition, lastOffset);
+        var byAction = settlements.computeIfAbsent(partition, absent -> new EnumMap<>(Settlement.Action.class));
+        for (int i = 0; i < count; i++) {
+            byte type = types.get(types.size() == 1 ? 0 : i);
+            require(type >= 0 && type < ACTIONS.size(), "must have types from 0 to 4");
+            byAction.computeIfAbsent(ACTIONS.get(type), action -> Settlement.newBuilder().setAction(action))
+                    .addOffsets(firstOffset + i);
+        }
+    }
+
+    Set<SessionPartition> partitions() {
+        return settlements.keySet();
+    }
+
+    /** Returns the settlements of a partition, addressed to the target that it stands for. */
+    List<Settlement> settlements(SessionPartition partition, SharedPartition target) {
+        return settlements.getOrDefault(partition, Map.of()).values().stream()
+                .map(settlement -> settlement
+                        .setTopic(target.topic())
+                        .setTopicId(target.topicId())
+                        .setPartition(target.partition())
+                        .build())
+                .toList();
+    }
+
+    private static void require(boolean valid, String rule) {
+        if (!valid) {
+            throw new ApiError.InvalidRequest("acknowledgement_batches", rule).asException();
+        }
+    }
+}

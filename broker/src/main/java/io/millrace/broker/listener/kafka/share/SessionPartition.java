@@ -1,0 +1,6 @@
+package io.millrace.broker.listener.kafka.share;
+
+import io.millrace.shaded.kafka.common.Uuid;
+
+/** A partition as a share request names it. It may not exist. */
+record SessionPartition(Uuid topicId, int partition) {}

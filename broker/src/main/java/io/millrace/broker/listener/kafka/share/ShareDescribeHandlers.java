@@ -1,0 +1,142 @@
+package io.millrace.broker.listener.kafka.share;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.metadata.MetadataApi;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.listener.kafka.group.GroupCalls;
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
+import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupMember;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData.DescribeShareGroupOffsetsRequestGroup;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsResponseData;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsResponseData.DescribeShareGroupOffsetsResponseGroup;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsResponseData.DescribeShareGroupOffsetsResponsePartition;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsResponseData.DescribeShareGroupOffsetsResponseTopic;
+import io.millrace.shaded.kafka.common.message.ShareGroupDescribeRequestData;
+import io.millrace.shaded.kafka.common.message.ShareGroupDescribeResponseData;
+import io.millrace.shaded.kafka.common.message.ShareGroupDescribeResponseData.DescribedGroup;
+import io.millrace.shaded.kafka.common.message.ShareGroupDescribeResponseData.TopicPartitions;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+
+/** The handlers of ShareGroupDescribe and DescribeShareGroupOffsets. A repeated group is described once. */
+final class ShareDescribeHandlers {
+    private final Apis apis;
+    private final TopicIds ids;
+
+    ShareDescribeHandlers(Apis apis) {
+        this.apis = apis;
+        this.ids = new TopicIds(apis.clusterId());
+    }
+
+    CompletionStage<ShareGroupDescribeResponseData> describe(ShareGroupDescribeRequestData data, KafkaRequest request) {
+        return KafkaCalls.each(
+                        request.context(),
+                        data.groupIds().stream().distinct(),
+                        (name, caller) -> KafkaCalls.call(
+                                request,
+                                () -> find(name, caller),
+                                group -> described(group, data.includeAuthorizedOperations(), request),
+                                error -> new DescribedGroup()
+                                        .setGroupId(name)
+                                        .setErrorCode(GroupCalls.code(error))
+                                        .setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)))))
+                .thenApply(new ShareGroupDescribeResponseData()::setGroups);
+    }
+
+    private DescribedGroup described(ShareGroupDescription group, boolean withOperations, KafkaRequest request) {
+        DescribedGroup result = new DescribedGroup()
+                .setGroupId(group.getGroup())
+                .setGroupState(GroupCalls.shareGroupState(group.getMembersCount()))
+                .setGroupEpoch(ShareHeartbeatHandler.MEMBER_EPOCH)
+                .setAssignmentEpoch(ShareHeartbeatHandler.MEMBER_EPOCH)
+                .setAssignorName("simple");
+        Map<String, Optional<TopicPartitions>> topics = new HashMap<>();
+        for (ShareGroupMember member : group.getMembersList()) {
+            var described = new ShareGroupDescribeResponseData.Member()
+                    .setMemberId(member.getMemberId())
+                    .setMemberEpoch(ShareHeartbeatHandler.MEMBER_EPOCH)
+                    .setClientId(member.getClientId())
+                    .setSubscribedTopicNames(member.getTopicsList());
+            for (String topic : member.getTopicsList()) {
+                topics.computeIfAbsent(topic, name -> allPartitions(name, request.context()))
+                        .ifPresent(described.assignment().topicPartitions()::add);
+            }
+            result.members().add(described);
+        }
+        return withOperations
+                ? result.setAuthorizedOperations(GroupCalls.authorizedOperations(apis.access(), group.getGroup(), request))
+                : result;
+    }
+
+    private Optional<TopicPartitions> allPartitions(String name, RequestContext caller) {
+        return apis.metadata().topic(name, caller).map(topic -> new TopicPartitions()
+                .setTopicId(ids.toUuid(topic.id()))
+                .setTopicName(name)
+                .setPartitions(topic.partitions().stream().map(MetadataApi.PartitionInfo::partition).toList()));
+    }
+
+    CompletionStage<DescribeShareGroupOffsetsResponseData> offsets(
+            DescribeShareGroupOffsetsRequestData data, KafkaRequest request) {
+        Set<String> seen = new HashSet<>();
+        return KafkaCalls.each(
+                        request.context(),
+                        data.groups().stream().filter(wanted -> seen.add(wanted.groupId())),
+                        (wanted, caller) -> KafkaCalls.call(
+                                request,
+                                () -> find(wanted.groupId(), caller),
+                                group -> offsetsOf(group, wanted, caller),
+                                error -> new DescribeShareGroupOffsetsResponseGroup()
+                                        .setGroupId(wanted.groupId())
+                                        .setErrorCode(GroupCalls.code(error))
+                                        .setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)))))
+                .thenApply(new DescribeShareGroupOffsetsResponseData()::setGroups);
+    }
+
+    /** Omits the partitions in which the group has no offset. */
+    private DescribeShareGroupOffsetsResponseGroup offsetsOf(
+            ShareGroupDescription group, DescribeShareGroupOffsetsRequestGroup wanted, RequestContext caller) {
+        Set<Map.Entry<String, Integer>> named = new HashSet<>();
+        if (wanted.topics() != null) {
+            wanted.topics()
+                    .forEach(topic -> topic.partitions().forEach(one -> named.add(Map.entry(topic.topicName(), one))));
+        }
+        Map<String, List<DescribeShareGroupOffsetsResponsePartition>> byTopic = new TreeMap<>();
+        for (ShareGroupPartition one : group.getPartitionsList()) {
+            if (wanted.topics() == null || named.contains(Map.entry(one.getTopic(), one.getPartition()))) {
+                byTopic.computeIfAbsent(one.getTopic(), absent -> new ArrayList<>())
+                        .add(new DescribeShareGroupOffsetsResponsePartition()
+                                .setPartitionIndex(one.getPartition())
+                                .setStartOffset(one.getStartOffset())
+                                .setLeaderEpoch(-1)
+                                .setLag(one.getBacklog()));
+            }
+        }
+        var result = new DescribeShareGroupOffsetsResponseGroup().setGroupId(wanted.groupId());
+        byTopic.forEach((name, partitions) -> apis.metadata().topic(name, caller).ifPresent(topic -> result.topics()
+                .add(new DescribeShareGroupOffsetsResponseTopic()
+                        .setTopicName(name)
+                        .setTopicId(ids.toUuid(topic.id()))
+                        .setPartitions(partitions))));
+        return result;
+    }
+
+    private CompletionStage<ShareGroupDescription> find(String group, RequestContext caller) {
+        return apis.queues()
+                .admin()
+                .describeShareGroup(DescribeShareGroupRequest.newBuilder().setGroup(group).build(), caller);
+    }
+}

@@ -1,0 +1,298 @@
+package io.millrace.broker.listener.kafka.share;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.share.AcquireLimits;
+import io.millrace.broker.api.share.Delivery;
+import io.millrace.broker.api.share.ShareSubscriber;
+import io.millrace.broker.api.share.SharedPartition;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.Settlement;
+import io.millrace.shaded.kafka.common.Uuid;
+import io.millrace.shaded.kafka.common.errors.RetriableException;
+import io.millrace.shaded.kafka.common.message.ShareAcknowledgeRequestData;
+import io.millrace.shaded.kafka.common.message.ShareAcknowledgeResponseData;
+import io.millrace.shaded.kafka.common.message.ShareAcknowledgeResponseData.ShareAcknowledgeTopicResponse;
+import io.millrace.shaded.kafka.common.message.ShareFetchRequestData;
+import io.millrace.shaded.kafka.common.message.ShareFetchResponseData;
+import io.millrace.shaded.kafka.common.message.ShareFetchResponseData.PartitionData;
+import io.millrace.shaded.kafka.common.message.ShareFetchResponseData.ShareFetchableTopicResponse;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import io.millrace.shaded.kafka.common.record.MemoryRecords;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The handlers of ShareFetch and ShareAcknowledge. A fetch applies its acknowledgements first, because they can unblock
+ * the next message of a key. Thread-safe.
+ */
+final class ShareFetchHandlers {
+    /** Small enough that one request can acknowledge two responses. */
+    private static final int RECORDS_MAX = AcknowledgementBatches.OFFSETS_MAX / 2;
+
+    /** The Java client repeats a failed fetch without a backoff, so the response waits instead. */
+    private static final int FAILURE_DELAY_MILLIS = 100;
+
+    private final Apis apis;
+    private final TopicIds ids;
+
+    ShareFetchHandlers(Apis apis) {
+        this.apis = apis;
+        this.ids = new TopicIds(apis.clusterId());
+    }
+
+    CompletionStage<ShareFetchResponseData> fetch(ShareFetchRequestData data, KafkaRequest request) {
+        if (data.shareSessionEpoch() == ShareSession.OPEN_EPOCH) {
+            if (data.groupId() == null || data.memberId() == null) {
+                throw new ApiError.InvalidRequest("member_id", "and group_id must not be null").asException();
+            }
+            apis.access().require(request.context(), Operation.READ, Resource.group(data.groupId()));
+            request.connectionState().put(new ShareSession(data.groupId(), data.memberId()));
+        }
+        return inSession(
+                data.groupId(),
+                data.memberId(),
+                data.shareSessionEpoch(),
+                request,
+                exchange -> exchange.fetch(data),
+                error -> new ShareFetchResponseData().setErrorCode(error.code()));
+    }
+
+    CompletionStage<ShareAcknowledgeResponseData> acknowledge(ShareAcknowledgeRequestData data, KafkaRequest request) {
+        return inSession(
+                data.groupId(),
+                data.memberId(),
+                data.shareSessionEpoch(),
+                request,
+                exchange -> exchange.acknowledge(data),
+                error -> new ShareAcknowledgeResponseData().setErrorCode(error.code()));
+    }
+
+    private <R> CompletionStage<R> inSession(
+            @Nullable String group,
+            @Nullable String memberId,
+            int epoch,
+            KafkaRequest request,
+            Function<SessionExchange, CompletionStage<R>> handler,
+            Function<Errors, R> onError) {
+        ShareSession session = request.connectionState().get(ShareSession.class);
+        Errors error = session == null ? Errors.SHARE_SESSION_NOT_FOUND : session.advance(group, memberId, epoch);
+        if (session == null || error != Errors.NONE) {
+            return CompletableFuture.completedFuture(onError.apply(error));
+        }
+        if (epoch == ShareSession.CLOSE_EPOCH) {
+            request.connectionState().remove(ShareSession.class);
+        }
+        apis.access().require(request.context(), Operation.READ, Resource.group(session.group));
+        return handler.apply(new SessionExchange(session, request));
+    }
+
+    /** One request of a session and its results. Its steps run one after another. */
+    private final class SessionExchange {
+        private final ShareSession session;
+        private final KafkaRequest request;
+        private final AcknowledgementBatches acknowledgements = new AcknowledgementBatches();
+        private final Map<Uuid, Map<Integer, PartitionData>> results = new LinkedHashMap<>();
+
+        SessionExchange(ShareSession session, KafkaRequest request) {
+            this.session = session;
+            this.request = request;
+        }
+
+        CompletionStage<ShareFetchResponseData> fetch(ShareFetchRequestData data) {
+            data.topics().forEach(topic -> topic.partitions()
+                    .forEach(one -> session.partitions.add(new SessionPartition(topic.topicId(), one.partitionIndex()))));
+            data.forgottenTopicsData().forEach(topic -> topic.partitions()
+                    .forEach(number -> session.partitions.remove(new SessionPartition(topic.topicId(), number))));
+            if (session.partitions.size() > ShareSession.PARTITIONS_MAX) {
+                request.connectionState().remove(ShareSession.class);
+                throw new ApiError.InvalidRequest(
+                                "topics", "must have at most " + ShareSession.PARTITIONS_MAX + " partitions in a session")
+                        .asException();
+            }
+            for (var topic : data.topics()) {
+                for (var one : topic.partitions()) {
+                    var partition = new SessionPartition(topic.topicId(), one.partitionIndex());
+                    for (var batch : one.acknowledgementBatches()) {
+                        acknowledgements.add(partition, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
+                    }
+                }
+            }
+            boolean wantsRecords =
+                    data.shareSessionEpoch() != ShareSession.CLOSE_EPOCH && !data.isRenewAck() && data.maxRecords() > 0;
+            CompletionStage<Void> done = wantsRecords ? settle().thenCompose(settled -> acquire(data)) : settle();
+            return done.thenApply(unused -> {
+                var response = new ShareFetchResponseData().setAcquisitionLockTimeoutMs(session.leaseMillis);
+                results.forEach((topicId, partitions) -> response.responses()
+                        .add(new ShareFetchableTopicResponse()
+                                .setTopicId(topicId)
+                                .setPartitions(List.copyOf(partitions.values()))));
+                return response;
+            });
+        }
+
+        CompletionStage<ShareAcknowledgeResponseData> acknowledge(ShareAcknowledgeRequestData data) {
+            for (var topic : data.topics()) {
+                for (var one : topic.partitions()) {
+                    var partition = new SessionPartition(topic.topicId(), one.partitionIndex());
+                    for (var batch : one.acknowledgementBatches()) {
+                        acknowledgements.add(partition, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
+                    }
+                }
+            }
+            return settle().thenApply(unused -> {
+                var response = new ShareAcknowledgeResponseData().setAcquisitionLockTimeoutMs(session.leaseMillis);
+                results.forEach((topicId, partitions) -> response.responses()
+                        .add(new ShareAcknowledgeTopicResponse()
+                                .setTopicId(topicId)
+                                .setPartitions(partitions.values().stream()
+                                        .map(ShareFetchHandlers::acknowledged)
+                                        .toList())));
+                return response;
+            });
+        }
+
+        /** Applies the acknowledgements. Each of their partitions gets a result. */
+        private CompletionStage<Void> settle() {
+            List<Settlement> settlements = new ArrayList<>();
+            List<PartitionData> owners = new ArrayList<>();
+            for (SessionPartition partition : acknowledgements.partitions()) {
+                PartitionData result = result(partition);
+                resolve(partition)
+                        .ifPresentOrElse(
+                                target -> acknowledgements.settlements(partition, target).forEach(settlement -> {
+                                    settlements.add(settlement);
+                                    owners.add(result);
+                                }),
+                                () -> result.setAcknowledgeErrorCode(Errors.UNKNOWN_TOPIC_ID.code()));
+            }
+            if (settlements.isEmpty()) {
+                return CompletableFuture.completedFuture(null);
+            }
+            return CompletableFuture.completedFuture(apis.queues().shares())
+                    .thenCompose(shares -> shares.settle(session.group, session.memberId, settlements, request.context()))
+                    .thenAccept(errors -> errors.forEach(one -> notSettled(owners.get(one.index()), one.error())))
+                    .exceptionally(thrown -> {
+                        ApiError error = request.error(thrown);
+                        owners.forEach(result -> notSettled(result, error));
+                        return null;
+                    });
+        }
+
+        private void notSettled(PartitionData result, ApiError error) {
+            Errors code =
+                    switch (KafkaErrors.of(error)) {
+                        case COORDINATOR_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER -> Errors.REQUEST_TIMED_OUT;
+                        case GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID -> Errors.INVALID_RECORD_STATE;
+                        default -> KafkaErrors.of(error);
+                    };
+            result.setAcknowledgeErrorCode(code.code())
+                    .setAcknowledgeErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)));
+        }
+
+        private CompletionStage<Void> acquire(ShareFetchRequestData data) {
+            List<SharedPartition> targets = new ArrayList<>();
+            for (SessionPartition partition : session.partitions) {
+                resolve(partition)
+                        .ifPresentOrElse(targets::add, () -> result(partition).setErrorCode(Errors.UNKNOWN_TOPIC_ID.code()));
+            }
+            if (targets.isEmpty()) {
+                return backOff(data);
+            }
+            var subscriber = new ShareSubscriber(
+                    session.group,
+                    session.memberId,
+                    request.clientId(),
+                    targets.stream().map(SharedPartition::topic).distinct().toList());
+            var limits = new AcquireLimits(
+                    targets,
+                    Math.min(data.maxRecords(), RECORDS_MAX),
+                    Math.max(1, data.maxBytes()),
+                    Math.max(0, data.maxWaitMs()));
+            ResponseMemoryPool.Reservation memory = request.responseMemory().newReservation();
+            request.onResponseWritten(memory::release);
+            return CompletableFuture.completedFuture(apis.queues().shares())
+                    .thenCompose(shares -> shares.acquire(subscriber, limits, request.context(), memory))
+                    .thenAccept(deliveries -> addRecords(subscriber, deliveries))
+                    .exceptionallyCompose(thrown -> {
+                        ApiError error = request.error(thrown);
+                        targets.forEach(target -> result(target)
+                                .setErrorCode(fetchError(error).code())
+                                .setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error))));
+                        return backOff(data);
+                    });
+        }
+
+        private void addRecords(ShareSubscriber subscriber, List<Delivery> deliveries) {
+            if (request.responseMemory().isClosed()) { // The connection ended during the wait.
+                apis.queues().shares().returnUnsent(subscriber, deliveries);
+                return;
+            }
+            deliveries.stream().collect(Collectors.groupingBy(Delivery::partition)).forEach((target, ofPartition) -> {
+                session.leaseMillis = ofPartition.get(0).leaseMillis();
+                LeasedRecordEncoder.encode(ofPartition, result(target));
+            });
+        }
+
+        private PartitionData result(SharedPartition target) {
+            return result(new SessionPartition(ids.toUuid(target.topicId()), target.partition()));
+        }
+
+        private PartitionData result(SessionPartition partition) {
+            return results.computeIfAbsent(partition.topicId(), absent -> new TreeMap<>())
+                    .computeIfAbsent(partition.partition(), number -> {
+                        var result = new PartitionData().setPartitionIndex(number).setRecords(MemoryRecords.EMPTY);
+                        result.currentLeader().setLeaderId(-1).setLeaderEpoch(-1);
+                        return result;
+                    });
+        }
+    }
+
+    private Optional<SharedPartition> resolve(SessionPartition partition) {
+        OptionalLong id = ids.toTopicId(partition.topicId());
+        return id.isEmpty()
+                ? Optional.empty()
+                : apis.metadata()
+                        .topicName(id.getAsLong())
+                        .map(name -> new SharedPartition(name, id.getAsLong(), partition.partition()));
+    }
+
+    /** The Java client throws on most retriable codes, so every temporary failure is NOT_LEADER_OR_FOLLOWER. */
+    private static Errors fetchError(ApiError error) {
+        Errors code = KafkaErrors.of(error);
+        boolean temporary = code.exception() instanceof RetriableException
+                || code == Errors.UNKNOWN_MEMBER_ID
+                || code == Errors.GROUP_ID_NOT_FOUND;
+        return temporary ? Errors.NOT_LEADER_OR_FOLLOWER : code;
+    }
+
+    private static CompletionStage<Void> backOff(ShareFetchRequestData data) {
+        int delayMillis = Math.min(data.maxWaitMs(), FAILURE_DELAY_MILLIS);
+        return new CompletableFuture<Void>().completeOnTimeout(null, delayMillis, TimeUnit.MILLISECONDS);
+    }
+
+    private static ShareAcknowledgeResponseData.PartitionData acknowledged(PartitionData result) {
+        var converted = new ShareAcknowledgeResponseData.PartitionData()
+                .setPartitionIndex(result.partitionIndex())
+                .setErrorCode(result.acknowledgeErrorCode())
+                .setErrorMessage(result.acknowledgeErrorMessage());
+        converted.currentLeader().setLeaderId(-1).setLeaderEpoch(-1);
+        return converted;
+    }
+}

@@ -1,0 +1,114 @@
+package io.millrace.broker.listener.kafka.share;
+
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.share.ShareSubscriber;
+import io.millrace.broker.listener.kafka.group.GroupCalls;
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
+import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData.Assignment;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData.TopicPartitions;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The handler of ShareGroupHeartbeat. Every member is assigned all partitions of its topics, so there are no rebalances
+ * and the member epoch is constant. Thread-safe.
+ */
+final class ShareHeartbeatHandler {
+    static final int MEMBER_EPOCH = 1;
+
+    private static final int LEAVE_EPOCH = -1;
+    private static final int INTERVAL_MILLIS = 2_000;
+
+    /** The last successful heartbeat of a connection. Later heartbeats omit the topics unless they have changed. */
+    private record LastHeartbeat(ShareSubscriber subscriber, Map<Long, Integer> partitionCounts) {}
+
+    private final Apis apis;
+    private final TopicIds ids;
+
+    ShareHeartbeatHandler(Apis apis) {
+        this.apis = apis;
+        this.ids = new TopicIds(apis.clusterId());
+    }
+
+    CompletionStage<ShareGroupHeartbeatResponseData> heartbeat(
+            ShareGroupHeartbeatRequestData data, KafkaRequest request) {
+        return KafkaCalls.call(
+                request,
+                () -> data.memberEpoch() == LEAVE_EPOCH ? leave(data, request) : renew(data, request),
+                response -> response.setMemberId(data.memberId()),
+                error -> new ShareGroupHeartbeatResponseData()
+                        .setErrorCode(GroupCalls.code(error))
+                        .setErrorMessage(KafkaErrors.message(error)));
+    }
+
+    private CompletionStage<ShareGroupHeartbeatResponseData> leave(
+            ShareGroupHeartbeatRequestData data, KafkaRequest request) {
+        request.connectionState().remove(LastHeartbeat.class);
+        return apis.queues()
+                .shares()
+                .leave(data.groupId(), data.memberId(), request.context())
+                .thenApply(done -> new ShareGroupHeartbeatResponseData().setMemberEpoch(LEAVE_EPOCH));
+    }
+
+    private CompletionStage<ShareGroupHeartbeatResponseData> renew(
+            ShareGroupHeartbeatRequestData data, KafkaRequest request) {
+        apis.access().require(request.context(), Operation.READ, Resource.group(data.groupId()));
+        if (data.subscribedTopicNames() != null) {
+            return subscribe(
+                    new ShareSubscriber(
+                            data.groupId(),
+                            data.memberId(),
+                            request.clientId(),
+                            data.subscribedTopicNames().stream().distinct().toList()),
+                    null,
+                    request);
+        }
+        LastHeartbeat last = request.connectionState().get(LastHeartbeat.class);
+        if (last == null
+                || !last.subscriber().group().equals(data.groupId())
+                || !last.subscriber().memberId().equals(data.memberId())) {
+            return CompletableFuture.completedFuture(new ShareGroupHeartbeatResponseData()
+                    .setErrorCode(Errors.UNKNOWN_MEMBER_ID.code())
+                    .setErrorMessage("The member has not sent its topics on this connection. Join again."));
+        }
+        return subscribe(last.subscriber(), last.partitionCounts(), request);
+    }
+
+    /** Returns the assignment unless it equals {@code assigned}, which the member already has. */
+    private CompletionStage<ShareGroupHeartbeatResponseData> subscribe(
+            ShareSubscriber subscriber, @Nullable Map<Long, Integer> assigned, KafkaRequest request) {
+        return apis.queues().shares().heartbeat(subscriber, request.context()).thenApply(done -> {
+            Map<Long, Integer> partitionCounts = new TreeMap<>();
+            subscriber.topics().forEach(name -> apis.metadata()
+                    .topic(name, request.context())
+                    .ifPresent(topic -> partitionCounts.put(topic.id(), topic.partitions().size())));
+            request.connectionState().put(new LastHeartbeat(subscriber, partitionCounts));
+            return new ShareGroupHeartbeatResponseData()
+                    .setMemberEpoch(MEMBER_EPOCH)
+                    .setHeartbeatIntervalMs(INTERVAL_MILLIS)
+                    .setAssignment(partitionCounts.equals(assigned) ? null : assignment(partitionCounts));
+        });
+    }
+
+    private Assignment assignment(Map<Long, Integer> partitionCounts) {
+        Assignment assignment = new Assignment();
+        partitionCounts.forEach((topicId, count) -> assignment
+                .topicPartitions()
+                .add(new TopicPartitions()
+                        .setTopicId(ids.toUuid(topicId))
+                        .setPartitions(IntStream.range(0, count).boxed().toList())));
+        return assignment;
+    }
+}

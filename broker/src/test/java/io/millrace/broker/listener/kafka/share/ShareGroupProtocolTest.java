@@ -1,0 +1,247 @@
+package io.millrace.broker.listener.kafka.share;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.broker.TestBroker;
+import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.shaded.kafka.common.Uuid;
+import io.millrace.shaded.kafka.common.message.ShareAcknowledgeRequestData;
+import io.millrace.shaded.kafka.common.message.ShareAcknowledgeResponseData;
+import io.millrace.shaded.kafka.common.message.ShareFetchRequestData;
+import io.millrace.shaded.kafka.common.message.ShareFetchResponseData;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
+import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
+import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Properties;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.GroupListing;
+import org.apache.kafka.clients.admin.ListGroupsOptions;
+import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.GroupIdNotFoundException;
+import org.apache.kafka.common.errors.GroupNotEmptyException;
+import org.apache.kafka.common.errors.InvalidConfigurationException;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests KIP-932 with Kafka's clients and with raw requests. Each test has a topic and a group of the same name. */
+@Tag("slow")
+class ShareGroupProtocolTest {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static TestBroker broker;
+    private static Admin admin;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        broker = TestBroker.start(directory, Map.of());
+        admin = Admin.create(KafkaTestClient.properties(broker.clientPort()));
+    }
+
+    @AfterAll
+    static void stop() throws IOException {
+        admin.close();
+        broker.close();
+    }
+
+    /** Creates a topic and its group. The key of a message is its first letter. */
+    private static Uuid fill(String name, String... messages) throws Exception {
+        var id = admin.createTopics(List.of(new NewTopic(name, 1, (short) 1))).topicId(name).get();
+        set(name, "share.auto.offset.reset", "earliest");
+        Properties properties = KafkaTestClient.properties(broker.clientPort());
+        properties.put("linger.ms", "60000"); // Closing sends one batch, which one poll receives.
+        try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
+            for (String message : messages) {
+                var record = new ProducerRecord<>(name, 0, 1234L, message.substring(0, 1), message);
+                record.headers().add("trace", new byte[] {7});
+                var unused = producer.send(record);
+            }
+        }
+        return Uuid.fromString(id.toString());
+    }
+
+    private static void set(String group, String name, String value) throws Exception {
+        var change = new AlterConfigOp(new ConfigEntry(name, value), AlterConfigOp.OpType.SET);
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group), List.of(change)))
+                .all()
+                .get();
+    }
+
+    private static KafkaShareConsumer<String, String> consumer(String name, String mode) {
+        Properties properties = KafkaTestClient.properties(broker.clientPort());
+        properties.putAll(Map.of("group.id", name, "share.acknowledgement.mode", mode, "fetch.max.wait.ms", "20"));
+        var consumer = new KafkaShareConsumer<>(properties, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(List.of(name));
+        return consumer;
+    }
+
+    private static List<ConsumerRecord<String, String>> poll(KafkaShareConsumer<String, String> consumer, String... expected) {
+        List<ConsumerRecord<String, String>> records = new ArrayList<>();
+        consumer.poll(TIMEOUT).forEach(records::add);
+        assertThat(records).extracting(ConsumerRecord::value).containsExactly(expected);
+        return records;
+    }
+
+    private static void commit(KafkaShareConsumer<String, String> consumer) {
+        assertThat(consumer.commitSync().values()).containsExactly(Optional.empty());
+    }
+
+    @Test
+    void messagesAreAcceptedRetriedRenewedAndRedriven() throws Exception {
+        fill("jobs", "accept", "release", "reject");
+        try (var consumer = consumer("jobs", "explicit")) {
+            var first = poll(consumer, "accept", "release", "reject");
+            assertThat(consumer.acquisitionLockTimeoutMs()).contains(30_000);
+            assertThat(first.get(0).timestamp()).isEqualTo(1234);
+            assertThat(first.get(0).headers().lastHeader("trace").value()).containsExactly(7);
+            consumer.acknowledge(first.get(0), AcknowledgeType.ACCEPT);
+            consumer.acknowledge(first.get(1), AcknowledgeType.RELEASE);
+            consumer.acknowledge(first.get(2), AcknowledgeType.REJECT);
+            commit(consumer);
+
+            var retried = poll(consumer, "release").get(0);
+            assertThat(retried.deliveryCount()).contains((short) 2);
+            consumer.acknowledge(retried, AcknowledgeType.RENEW);
+            commit(consumer);
+            var renewed = poll(consumer, "release").get(0);
+            assertThat(renewed.deliveryCount()).contains((short) 2);
+            consumer.acknowledge(renewed);
+            commit(consumer);
+
+            long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+            while (startOffset("jobs") != 3) {
+                assertThat(deadlineNanos - System.nanoTime()).as("the time left for the dead letter").isPositive();
+            }
+            var unused = QueueServiceGrpc.newBlockingStub(broker.channel())
+                    .redriveDeadLetters(RedriveDeadLettersRequest.newBuilder().setGroup("jobs").setTopic("jobs").build());
+            var redriven = poll(consumer, "reject").get(0);
+            assertThat(redriven.offset()).isEqualTo(2);
+            consumer.acknowledge(redriven);
+            commit(consumer);
+        }
+    }
+
+    private static long startOffset(String name) throws Exception {
+        var offsets = admin.listShareGroupOffsets(Map.of(name, new ListShareGroupOffsetsSpec()))
+                .partitionsToOffsetInfo(name)
+                .get();
+        return Objects.requireNonNull(offsets.get(new TopicPartition(name, 0))).startOffset();
+    }
+
+    @Test
+    void keyOrderHoldsAndAClosedConsumerReturnsItsMessages() throws Exception {
+        fill("ordered", "a1", "a2", "b1", "a3");
+        set("ordered", "ordering", "key");
+        set("ordered", "share.record.lock.duration.ms", "600000");
+        try (var consumer = consumer("ordered", "explicit")) {
+            var first = poll(consumer, "a1", "b1");
+            assertThat(first).extracting(ConsumerRecord::offset).containsExactly(0L, 2L);
+            consumer.acknowledge(first.get(1));
+        }
+        try (var consumer = consumer("ordered", "implicit")) {
+            poll(consumer, "a1");
+            poll(consumer, "a2");
+            poll(consumer, "a3");
+        }
+    }
+
+    @Test
+    void theAdminClientManagesShareGroups() throws Exception {
+        List<String> names = List.of("managed");
+        fill("managed", "one");
+        set("managed", "share.record.lock.duration.ms", "45000");
+        var resource = new ConfigResource(ConfigResource.Type.GROUP, "managed");
+        assertThat(admin.describeConfigs(List.of(resource)).all().get().values())
+                .extracting(configs -> configs.get("share.record.lock.duration.ms").value())
+                .containsExactly("45000");
+        assertThatThrownBy(() -> set("managed", "share.isolation.level", "read_uncommitted"))
+                .hasCauseInstanceOf(InvalidConfigurationException.class);
+        assertThatThrownBy(() -> set("managed", "ordering", "random"))
+                .hasCauseInstanceOf(InvalidConfigurationException.class);
+        try (var consumer = consumer("managed", "implicit")) {
+            poll(consumer, "one");
+            assertThat(admin.listGroups(ListGroupsOptions.forShareGroups()).all().get())
+                    .extracting(GroupListing::groupId)
+                    .contains("managed");
+            assertThat(admin.describeShareGroups(names).all().get().values())
+                    .flatExtracting(group -> group.members())
+                    .flatExtracting(member -> member.assignment().topicPartitions())
+                    .containsExactly(new TopicPartition("managed", 0));
+            assertThatThrownBy(() -> admin.deleteShareGroups(names).all().get())
+                    .hasCauseInstanceOf(GroupNotEmptyException.class);
+        }
+        admin.deleteShareGroups(names).all().get();
+        assertThatThrownBy(() -> admin.describeShareGroups(names).all().get())
+                .hasCauseInstanceOf(GroupIdNotFoundException.class);
+    }
+
+    @Test
+    void onlyTheLeaseHolderAcknowledgesAndOnlyInItsSession() throws Exception {
+        Uuid topic = fill("raw", "one");
+        try (var holder = consumer("raw", "implicit");
+                var other = new KafkaTestClient(broker.clientPort())) {
+            poll(holder, "one");
+            assertThat(acknowledge(other, topic, 1).errorCode()).isEqualTo(Errors.SHARE_SESSION_NOT_FOUND.code());
+            other.call(new ShareFetchRequestData().setGroupId("raw").setMemberId("other"), 1, ShareFetchResponseData.class);
+            assertThat(acknowledge(other, topic, 2).errorCode()).isEqualTo(Errors.INVALID_SHARE_SESSION_EPOCH.code());
+            assertThat(acknowledge(other, topic, 1).responses())
+                    .extracting(one -> one.partitions().get(0).errorCode())
+                    .containsExactly(Errors.INVALID_RECORD_STATE.code());
+            assertThat(acknowledge(other, Uuid.ONE_UUID, -1).responses())
+                    .extracting(one -> one.partitions().get(0).errorCode())
+                    .containsExactly(Errors.UNKNOWN_TOPIC_ID.code());
+            assertThat(acknowledge(other, topic, 3).errorCode()).isEqualTo(Errors.SHARE_SESSION_NOT_FOUND.code());
+            commit(holder);
+        }
+    }
+
+    private static ShareAcknowledgeResponseData acknowledge(KafkaTestClient client, Uuid topicId, int epoch) throws IOException {
+        var batch = new ShareAcknowledgeRequestData.AcknowledgementBatch().setAcknowledgeTypes(List.of((byte) 1));
+        var topic = new ShareAcknowledgeRequestData.AcknowledgeTopic().setTopicId(topicId);
+        topic.partitions().add(new ShareAcknowledgeRequestData.AcknowledgePartition().setAcknowledgementBatches(List.of(batch)));
+        var request = new ShareAcknowledgeRequestData().setGroupId("raw").setMemberId("other").setShareSessionEpoch(epoch);
+        request.topics().add(topic);
+        return client.call(request, 1, ShareAcknowledgeResponseData.class);
+    }
+
+    @Test
+    void aTopicIsAssignedOnceItExists() throws Exception {
+        var next = new ShareGroupHeartbeatRequestData().setGroupId("late").setMemberId("member").setMemberEpoch(1);
+        var join = next.duplicate().setMemberEpoch(0).setSubscribedTopicNames(List.of("late"));
+        var response = ShareGroupHeartbeatResponseData.class;
+        try (var client = new KafkaTestClient(broker.clientPort())) {
+            assertThat(client.call(next, 1, response).errorCode()).isEqualTo(Errors.UNKNOWN_MEMBER_ID.code());
+            assertThat(client.call(join, 1, response).assignment().topicPartitions()).isEmpty();
+            Uuid topic = fill("late");
+            assertThat(client.call(next, 1, response).assignment().topicPartitions())
+                    .extracting(assigned -> assigned.topicId())
+                    .containsExactly(topic);
+            assertThat(client.call(next, 1, response).assignment()).isNull();
+        }
+    }
+}
