@@ -4,10 +4,15 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.SendResult;
+import io.millrace.protocol.TopicPartition;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 
 /** Helpers shared by all samples. */
@@ -51,6 +56,22 @@ final class Sample {
 
     static long endOffset(MillraceClient client, String topic, int partition) {
         return client.reader(topic, partition).offsets().join().latest();
+    }
+
+    /** Reads partition 0 from an offset, and waits until it has at least that many values. */
+    static List<String> readValues(MillraceClient client, String topic, long offset, int count) {
+        List<String> values = new ArrayList<>();
+        try (var consumer = client.newConsumer()) {
+            TopicPartition partition = new TopicPartition(topic, 0);
+            consumer.assign(List.of(partition));
+            consumer.seek(partition, offset);
+            while (values.size() < count) {
+                for (ConsumerRecord record : consumer.poll(Duration.ofSeconds(1))) {
+                    values.add(Objects.requireNonNull(record.value()).toUtf8());
+                }
+            }
+        }
+        return values;
     }
 
     /** Throws if the condition is false, which ends the sample with exit status 1. */

@@ -278,6 +278,8 @@ class CliWithBrokersTest {
         assertThat(commandsWithJsonOption(MillraceCli.commandLine(Console.ofProcess())))
                 // WorkQueueTest checks these.
                 .filteredOn(name -> !name.matches("millrace (queue list|queue describe|dlq list)"))
+                // SchedulingAndRoutingTest checks these.
+                .filteredOn(name -> !name.matches("millrace (scheduled (list|show)|route (list|describe))"))
                 // CliWithSecurityTest checks these, because they require security.
                 .filteredOn(name -> !name.matches("millrace (user list|acl list|acl check)"))
                 .allMatch(name -> commands.stream().anyMatch(command -> ("millrace " + command).startsWith(name)));

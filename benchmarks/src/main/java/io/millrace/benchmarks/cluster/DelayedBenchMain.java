@@ -157,7 +157,7 @@ final class DelayedBenchMain implements Callable<Integer> {
             }
             for (ConsumerRecord record : consumer.poll(Duration.ofSeconds(1))) {
                 int key = Integer.parseInt(Objects.requireNonNull(record.key()).toUtf8());
-                long tick = (key - firstKey) / MESSAGES_PER_TICK;
+                long tick = ((long) key - firstKey) / MESSAGES_PER_TICK;
                 long late = System.currentTimeMillis() - (startMillis + tick * TICK_MILLIS + delay.toMillis());
                 if (late < 0 || !missing.get(key)) {
                     throw new IllegalStateException(phase + ": message " + key + " is early or duplicated");

@@ -1,0 +1,259 @@
+package io.millrace.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.scheduler.HalfMessageProducer.Decision;
+import io.millrace.client.scheduler.ScheduleReceipt;
+import io.millrace.client.scheduler.ScheduledMessage;
+import io.millrace.client.scheduler.ScheduledMessage.State;
+import io.millrace.client.scheduler.Scheduler;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.testkit.EmbeddedCluster;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests delayed messages, half messages and routes through the Java client and the CLI, against one broker. */
+@Timeout(120)
+@SuppressWarnings("NullAway.Init") // Set before all tests.
+@Tag("slow")
+class SchedulingAndRoutingTest {
+    private static final Duration DAY = Duration.ofDays(1);
+
+    private static EmbeddedCluster cluster;
+    private static MillraceClient client;
+    private static Scheduler scheduler;
+
+    @TempDir
+    private static Path configHome;
+
+    @BeforeAll
+    static void start() {
+        cluster = EmbeddedCluster.start();
+        client = cluster.client();
+        scheduler = client.scheduler();
+    }
+
+    @AfterAll
+    static void stop() {
+        client.close();
+        cluster.close();
+    }
+
+    @Test
+    void delayedMessageKeepsItsContentAndIsNotEarly() {
+        client.admin().createTopic("content", 3, 1);
+        ProducerRecord record = ProducerRecord.of("content", Bytes.EMPTY, null)
+                .withHeader("null", null)
+                .withHeader("text", Bytes.utf8("a"));
+        Instant tomorrow = Instant.ofEpochMilli(System.currentTimeMillis()).plus(DAY);
+        ScheduleReceipt later = scheduler.schedule(record.withPartition(2), tomorrow.plusNanos(1)).join();
+        ScheduleReceipt soon = scheduler.schedule(record.withPartition(0), Duration.ofMillis(300)).join();
+
+        ConsumerRecord delivered = read("content", 1).get(0);
+
+        assertThat(Instant.now()).isAfterOrEqualTo(soon.deliverAt());
+        assertThat(delivered.key()).isEqualTo(Bytes.EMPTY);
+        assertThat(delivered.value()).isNull();
+        assertThat(delivered.headers()).isEqualTo(record.headers());
+        assertThat(later.deliverAt()).isEqualTo(tomorrow.plusMillis(1));
+        assertThat(scheduler.describe(later.id(), true).record()).contains(record.withPartition(2));
+        assertThat(cli(1, "scheduled cancel " + soon.id(), "")).contains("too late");
+    }
+
+    @Test
+    void overdueLinesAreDeliveredInOrder() {
+        createTopics("overdue");
+        List<String> lines = IntStream.range(0, 2_100).mapToObj(Integer::toString).toList();
+
+        cli(0, "produce overdue --deliver-at 2020-01-01T00:00:00Z", String.join("\n", lines));
+
+        assertThat(values("overdue", lines.size())).isEqualTo(lines);
+    }
+
+    @Test
+    void pendingMessagesAreListedShownAndCancelled() throws IOException {
+        createTopics("pending");
+        List<String> ids = cli(0, "produce pending --delay 7d -K : -H h=1", "k:v\n".repeat(1_005)).lines().toList();
+        String first = ids.get(0);
+
+        assertThat(scheduler.list("pending", 2_000)).extracting(ScheduledMessage::id).hasSize(1_005).isEqualTo(ids);
+        assertThat(scheduler.describe(first, false).deliverAt()).isAfter(Instant.now().plus(Duration.ofDays(6)));
+        assertThat(cli(0, "scheduled show " + first, "")).contains("PENDING", "Key: k\nHeader h: 1\nValue: v\n");
+        assertThat(json("scheduled show " + first).path("value").asText()).isEqualTo("v");
+
+        cli(0, "scheduled cancel " + first, "");
+
+        assertThat(json("scheduled show " + first).path("state").asText()).isEqualTo("CANCELLED");
+        assertThat(json("scheduled list pending --limit 2").findValuesAsText("id")).isEqualTo(ids.subList(1, 3));
+    }
+
+    @Test
+    void invalidInputIsReported() {
+        createTopics("invalid");
+
+        assertThat(cli(1, "produce invalid --delay 400d", "a\n")).contains("line 1", "366");
+        assertThat(cli(1, "produce invalid --delay 1h -p 9", "a\n")).contains("partition");
+        assertThat(cli(1, "produce invalid --delay 1h -K :", "k:v\nbad\nk:w\n")).contains("line 2");
+        assertThat(cli(2, "produce invalid --delay 1h --deliver-at 5", "")).contains("cannot be used together");
+        assertThat(cli(2, "produce invalid --deliver-at noon", "")).contains("ISO 8601");
+        assertThat(cli(1, "scheduled show nonsense", "")).contains("not the id of a scheduled message");
+        assertThatThrownBy(() -> scheduler.schedule(record("invalid", "a"), Instant.MAX).join())
+                .hasMessageContaining("366");
+        assertThatThrownBy(() -> scheduler.schedule(List.of(record("invalid", "a"), record("other", "b")), DAY).join())
+                .isInstanceOf(IllegalArgumentException.class);
+        assertThat(scheduler.list("invalid", 10)).hasSize(1);
+    }
+
+    @Test
+    void firstDecisionIsFinalAcrossARestart() {
+        createTopics("decided");
+        try (var producer = scheduler.halfMessageProducer("decided", "g", DAY, (id, record) -> Decision.UNKNOWN)) {
+            String rolledBack = producer.prepare(record("decided", "rolled back"));
+            String committed = producer.prepare(record("decided", "committed"));
+            String undecided = producer.prepare(record("decided", "undecided"));
+            String delayed = scheduler.schedule(record("decided", "delayed"), DAY).join().id();
+            assertThat(producer.rollback(rolledBack)).isTrue();
+            assertThat(producer.commit(committed)).isTrue();
+
+            cluster.stopBroker(1);
+            cluster.startBroker(1);
+
+            assertThat(producer.commit(rolledBack)).isFalse();
+            assertThat(producer.rollback(committed)).isFalse();
+            assertThat(producer.commit(committed)).isTrue();
+            assertThat(producer.commit(undecided)).isTrue();
+            assertThat(values("decided", 2)).containsExactly("committed", "undecided");
+            assertThat(scheduler.describe(delayed, false).state()).isEqualTo(State.PENDING);
+        }
+    }
+
+    @Test
+    void checksContinueAfterTheCheckerHasThrown() {
+        createTopics("checked");
+        List<ProducerRecord> checked = new CopyOnWriteArrayList<>();
+        try (var producer = scheduler.halfMessageProducer("checked", "g", Duration.ofSeconds(1), (id, record) -> {
+            checked.add(record);
+            if (checked.size() == 1) {
+                throw new IOException("the database is down");
+            }
+            return Decision.COMMIT;
+        })) {
+            producer.prepare(record("checked", "a"));
+
+            assertThat(values("checked", 1)).containsExactly("a");
+            assertThat(checked).hasSizeGreaterThan(1).containsOnly(record("checked", "a").withPartition(0));
+        }
+    }
+
+    @Test
+    void halfMessageWithoutADecisionBecomesADeadLetter() {
+        createTopics("abandoned", "abandoned.dlq");
+        try (var producer = scheduler.halfMessageProducer(
+                "abandoned", "g", Duration.ofMillis(100), (id, record) -> Decision.UNKNOWN)) {
+            String id = producer.prepare(record("abandoned", "a"));
+
+            assertThat(values("abandoned.dlq", 1)).containsExactly("a");
+            assertThat(producer.commit(id)).isFalse();
+            assertThat(scheduler.describe(id, false).state()).isEqualTo(State.DEAD_LETTER);
+        }
+    }
+
+    @Test
+    void routeCopiesMatchingRecordsAndResumesWhereItWasPaused() throws IOException {
+        createTopics("all", "big");
+        cli(0, "produce all", "{\"n\":1}\nnot json\n{\"n\":7}\n");
+        cli(0, "route create r --from all --to big --when json.n>5 --from-beginning", "");
+        assertThat(values("big", 1)).containsExactly("{\"n\":7}");
+
+        assertThat(cli(0, "route pause r", "")).contains("paused");
+        cli(0, "produce all", "{\"n\":8}\n");
+        assertThat(json("route list").findValuesAsText("state")).containsExactly("PAUSED");
+        assertThat(cli(0, "route resume r", "")).contains("running");
+
+        assertThat(values("big", 2)).containsExactly("{\"n\":7}", "{\"n\":8}");
+        assertThat(cli(0, "route describe r", "")).contains("json.n>5", "Filter failures: 1");
+        assertThat(json("route describe r").at("/partitions/0/offset").asLong()).isBetween(3L, 4L);
+        assertThat(cli(1, "route create back --from big --to all", "")).contains("cycle");
+        assertThat(cli(1, "route create bad --from all --to big --when json.n>", "")).contains("column");
+
+        cli(0, "route delete r", "");
+        assertThat(client.routes().list()).isEmpty();
+    }
+
+    private static void createTopics(String... topics) {
+        for (String topic : topics) {
+            client.admin().createTopic(topic, 1, 1);
+        }
+    }
+
+    private static ProducerRecord record(String topic, String value) {
+        return ProducerRecord.of(topic, Bytes.utf8(value));
+    }
+
+    private static List<String> values(String topic, int count) {
+        return read(topic, count).stream().map(record -> Objects.requireNonNull(record.value()).toUtf8()).toList();
+    }
+
+    private static List<ConsumerRecord> read(String topic, int count) {
+        List<ConsumerRecord> records = new ArrayList<>();
+        try (Consumer consumer = client.newConsumer()) {
+            TopicPartition partition = new TopicPartition(topic, 0);
+            consumer.assign(List.of(partition));
+            consumer.seek(partition, 0);
+            while (records.size() < count) {
+                consumer.poll(Duration.ofSeconds(1)).forEach(records::add);
+            }
+        }
+        return records;
+    }
+
+    private static JsonNode json(String command) throws IOException {
+        JsonNode document = new ObjectMapper().readTree(cli(0, command + " --json", ""));
+        JsonConvention convention = new JsonConvention();
+        convention.check(command, document);
+        assertThat(convention.violations()).isEmpty();
+        return document;
+    }
+
+    /** Checks the exit status. Returns stdout after a success, and stderr after a failure. */
+    private static String cli(int status, String command, String in) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        Console console = new Console(
+                new ByteArrayInputStream(in.getBytes(UTF_8)),
+                out,
+                new PrintStream(err, true, UTF_8),
+                Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap(), "XDG_CONFIG_HOME", configHome.toString()),
+                false);
+        int actual = MillraceCli.run(console, command.split(" "));
+        assertThat(actual).as("%s: %s", command, err.toString(UTF_8)).isEqualTo(status);
+        return (status == 0 ? out : err).toString(UTF_8);
+    }
+}
