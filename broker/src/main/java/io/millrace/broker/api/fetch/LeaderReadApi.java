@@ -165,7 +165,8 @@ public final class LeaderReadApi {
         PartitionTarget target = null;
         ApiError problem = null;
         try {
-            target = resolve(at.source(), denied).target();
+            PartitionTarget led = resolve(at.source(), denied).target();
+            target = topics.partition(topics.readableTopic(led.topic()), led.partition());
         } catch (ApiException e) {
             problem = backend.errors().toApiError(e);
         }
@@ -224,7 +225,7 @@ public final class LeaderReadApi {
         if (denial != null) {
             throw denial.asException();
         }
-        PartitionTarget target = topics.partition(topics.readableTopic(source.topic()), source.partition());
+        PartitionTarget target = topics.partition(topics.topic(source.topic()), source.partition());
         return leaders.leaders()
                 .readyLeaderOf(target.key())
                 .filter(leader -> leader.broker().equals(backend.broker()))
