@@ -42,12 +42,12 @@ class ArchitectureTest {
 
     /**
      * Coordinators store their records as protobuf. Their state machines use plain Java types. CEL values are
-     * protobuf types.
+     * protobuf types. Share groups keep their immutable records as their state (decision 051).
      */
     @ArchTest
     static final ArchRule ONLY_CODECS_USE_THE_PROTOBUF_LIBRARY = noClasses()
             .that()
-            .resideOutsideOfPackages("..broker.api..", "..broker.listener..", "..broker.coordinator.format", "..broker.filter")
+            .resideOutsideOfPackages("..broker.api..", "..broker.listener..", "..broker.coordinator.format", "..broker.filter", "..broker.coordinator.share.state")
             .and()
             .haveNameNotMatching(".*Codec(\\$.*)?")
             .should()

@@ -1,5 +1,8 @@
 package io.millrace.controller.metadata;
 
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
+
 import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -569,5 +572,14 @@ public record ClusterMetadata(
 
     private Applied reject(MetadataResult rejection) {
         return new Applied(this, rejection);
+    }
+
+    /**
+     * Returns a test for the ids of deleted topics. A topic's id is the index at which it was created, so an id above
+     * {@link #appliedIndex} is a topic that is not known yet.
+     */
+    public LongPredicate deletedTopicIds() {
+        Set<Long> existing = topics.values().stream().map(TopicMetadata::id).collect(Collectors.toSet());
+        return id -> id <= appliedIndex && !existing.contains(id);
     }
 }

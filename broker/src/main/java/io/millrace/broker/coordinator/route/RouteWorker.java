@@ -125,7 +125,7 @@ public final class RouteWorker {
         for (var batch : byTarget(step.progress(), read.records()).entrySet()) {
             PartitionKey target = new PartitionKey(step.route().targetId(), batch.getKey());
             int count = batch.getValue().size();
-            total = total.thenCombine(producer.writeAccepted(step.writeId(), target, batch.getValue()), (sum, write) -> {
+            total = total.thenCombine(producer.write(step.writeId(), target, batch.getValue()), (sum, write) -> {
                 if (write.status() == WriteResult.Status.TOPIC_DELETED) {
                     throw new ApiError.UnknownTopic(step.route().target()).asException();
                 }

@@ -77,7 +77,7 @@ public final class SchedulerEffects {
         // The topic's rules are not checked again. They can change, and all attempts must write the same messages.
         CompletionStage<WriteResult> written = first.status().needsDeadLetter()
                 ? writeDeadLetters(id, present, messages)
-                : producer.writeAccepted(id, new PartitionKey(first.topicId(), first.partition()), messages);
+                : producer.write(id, new PartitionKey(first.topicId(), first.partition()), messages);
         return written.thenApply(result -> {
             if (result.status() == WriteResult.Status.TOPIC_DELETED) {
                 return failed(write, "the topic was deleted");
@@ -96,7 +96,7 @@ public final class SchedulerEffects {
         List<StoredRecord> letters = IntStream.range(0, entries.size())
                 .mapToObj(i -> deadLetter(source.name(), entries.get(i), messages.get(i)))
                 .toList();
-        return deadLetterTopics.partitionFor(source).thenCompose(target -> producer.writeAccepted(id, target, letters));
+        return deadLetterTopics.partitionFor(source).thenCompose(target -> producer.write(id, target, letters));
     }
 
     private static StoredRecord deadLetter(String topic, IndexEntry entry, StoredRecord record) {

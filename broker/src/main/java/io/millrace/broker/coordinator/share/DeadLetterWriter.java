@@ -60,7 +60,7 @@ final class DeadLetterWriter {
                     effect.group(), topic, at.partition().partition(), at.offset(), message.reason(), message.retryCount());
             records.get(at).ifPresentOrElse(record -> letters.add(headers.addTo(record)), () -> lost.add(at));
         }
-        return producer.writeAccepted(effect.write(), target, letters).thenApply(result -> {
+        return producer.write(effect.write(), target, letters).thenApply(result -> {
             if (result.status() != WriteResult.Status.WRITTEN) {
                 throw new IllegalStateException(
                         "cannot write to " + DeadLetterHeaders.topicOf(topic) + ": " + result.status() + " " + result.reason());

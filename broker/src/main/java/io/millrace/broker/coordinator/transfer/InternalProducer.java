@@ -77,19 +77,14 @@ public final class InternalProducer {
     }
 
     /**
-     * Writes the messages that the topic accepts as one batch. If the topic's rules change between two attempts, the
-     * reported rejections can differ from those of the attempt that was appended. {@link #writeAccepted} avoids that.
+     * Writes messages as one batch. It does not apply the topic's {@link #rules}, because they can change between two
+     * attempts. Check them before committing the intent.
      *
      * @param messages one message, or up to {@link WriteId#BATCH_BYTES_MAX}. Offsets are ignored. A timestamp of -1
      *     means now, and any other is moved into the range that the topic accepts.
      */
     public CompletionStage<WriteResult> write(WriteId id, PartitionKey partition, List<StoredRecord> messages) {
-        return pool.submit(totalSize(messages), () -> attempt(id, partition, messages, true));
-    }
-
-    /** Like {@link #write}, for messages that passed the {@link #rules} before the caller committed its intent. */
-    public CompletionStage<WriteResult> writeAccepted(WriteId id, PartitionKey partition, List<StoredRecord> messages) {
-        return pool.submit(totalSize(messages), () -> attempt(id, partition, messages, false));
+        return pool.submit(totalSize(messages), () -> attempt(id, partition, messages));
     }
 
     private static long totalSize(List<StoredRecord> messages) {
@@ -97,24 +92,20 @@ public final class InternalProducer {
     }
 
     private CompletionStage<WriteResult> attempt(
-            WriteId id, PartitionKey partition, List<StoredRecord> messages, boolean applyRules) {
+            WriteId id, PartitionKey partition, List<StoredRecord> messages) {
         TopicMetadata topic = topics.find(partition.topicId()).orElse(null);
         if (topic == null) {
             return CompletableFuture.completedFuture(WriteResult.TOPIC_DELETED);
         }
         TopicSettings settings = TopicSettings.of(topic.settings());
-        TargetRules rules = rules(topic, settings);
         long now = wallMillis.getAsLong();
         RecordBatchBuilder builder = new RecordBatchBuilder(batchBytesMax - (int) ContentHashes.sizeBytes(messages.size()))
                 .producer(id.producerId(), id.epoch(), 0);
         SortedMap<Integer, String> rejected = new TreeMap<>();
         for (int i = 0; i < messages.size(); i++) {
             StoredRecord message = messages.get(i);
-            Optional<String> problem = applyRules ? rules.check(message) : Optional.empty();
             long timestamp = acceptedTimestamp(message.timestampMillis(), settings, now);
-            if (problem.isPresent()) {
-                rejected.put(i, problem.get());
-            } else if (!builder.tryAppend(timestamp, message.key(), message.value(), message.headers())) {
+            if (!builder.tryAppend(timestamp, message.key(), message.value(), message.headers())) {
                 rejected.put(i, "the batch exceeds millrace.max-request-size");
             }
         }

@@ -39,7 +39,7 @@ public final class TopicResolver {
     }
 
     /** Like {@link #find}, for a partition. */
-    Optional<PartitionTarget> target(PartitionKey key) {
+    public Optional<PartitionTarget> target(PartitionKey key) {
         return find(key.topicId()).map(topic -> new PartitionTarget(topic.name(), topic.id(), key.partition()));
     }
 }

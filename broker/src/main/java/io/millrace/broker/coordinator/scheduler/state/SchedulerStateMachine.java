@@ -246,9 +246,7 @@ public final class SchedulerStateMachine
 
     @Override
     public StateChange<SchedulerRecord, SchedulerReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
-        Set<Long> existing = metadata.topics().values().stream().map(TopicMetadata::id).collect(Collectors.toSet());
-        // A topic's id is the index at which it was created, so a higher one is a topic that is not known yet.
-        isDeleted = topicId -> topicId <= metadata.appliedIndex() && !existing.contains(topicId);
+        isDeleted = metadata.deletedTopicIds();
         countsByTopic.keySet().stream().filter(isDeleted::test).toList().forEach(this::deleteTopic);
         return expire(nowMillis);
     }

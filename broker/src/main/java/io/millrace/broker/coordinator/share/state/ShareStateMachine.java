@@ -120,9 +120,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     @Override
     public StateChange<ShareRecord, ShareReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
-        Set<Long> existing = metadata.topics().values().stream().map(TopicMetadata::id).collect(Collectors.toSet());
-        // A topic's id is the index at which it was created, so a higher one is a topic that is not known yet.
-        isDeleted = topicId -> topicId <= metadata.appliedIndex() && !existing.contains(topicId);
+        isDeleted = metadata.deletedTopicIds();
         for (ShareGroup group : groups.values()) {
             if (!group.state.damaged) {
                 group.removeDeletedTopics(isDeleted);
