@@ -46,6 +46,8 @@ final class Chaos implements AutoCloseable {
     private final long seed;
     /** Present after the start of a run with transactions. */
     private volatile Optional<Transfers> transfers = Optional.empty();
+    /** Present after the start of a run with queues. */
+    private volatile Optional<QueueLoad> queueLoad = Optional.empty();
 
     private final NetworkProxy network;
     private final ProcessCluster cluster;
@@ -121,14 +123,19 @@ final class Chaos implements AutoCloseable {
      *
      * @param kafka whether Kafka's clients also produce and consume
      * @param transactions whether transactional clients also run
+     * @param queues whether a share group, delayed messages and a route also run
      */
-    boolean run(int recordsPerSecond, long millis, boolean kafka, boolean transactions) throws Exception {
+    boolean run(int recordsPerSecond, long millis, boolean kafka, boolean transactions, boolean queues) throws Exception {
         log("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
         if (caFile.isPresent()) {
             LoadUser.create(cluster);
         }
         try (Load load = new Load(cluster.addresses(), caFile, partitions, BROKERS)) {
+            if (queues) {
+                queueLoad = Optional.of(new QueueLoad(cluster.addresses(), caFile));
+                queueLoad.get().create(BROKERS);
+            }
             if (transactions) {
                 transfers = Optional.of(new Transfers(directory, cluster.addresses(), caFile, seed, kafka));
                 transfers.get().start(BROKERS);
@@ -139,7 +146,9 @@ final class Chaos implements AutoCloseable {
             if (kafka) {
                 kafkaClients.start(BROKERS);
             }
+            queueLoad.ifPresent(QueueLoad::start);
             transfers.ifPresent(Transfers::startInput); // last, so that it does not slow the start of the clients
+            queueLoad.ifPresent(QueueLoad::awaitRunning);
             startNanos = System.nanoTime();
             load.start(recordsPerSecond);
             if (caFile.isPresent()) {
@@ -164,6 +173,7 @@ final class Chaos implements AutoCloseable {
             if (transactions) {
                 transfers.get().stopFaultsAndInput();
             }
+            queueLoad.ifPresent(QueueLoad::stopInput);
             awaitRecovery(load); // this also ends every gap that a fault caused
             load.stop();
             awaitAgreement();
@@ -176,6 +186,9 @@ final class Chaos implements AutoCloseable {
             }
             if (transactions) {
                 transfers.get().finish().forEach(problem -> problems.add("TRANSACTIONS: " + problem));
+            }
+            if (queues) {
+                queueLoad.get().finish().forEach(problem -> problems.add("QUEUES: " + problem));
             }
             return report(load, faultsOverNanos, problems);
         }
@@ -392,7 +405,7 @@ final class Chaos implements AutoCloseable {
             System.out.println("VERDICT: BROKEN, in " + problems + " partitions" + (group ? "" : ", and in the group"));
         } else if (!clientProblems.isEmpty()) {
             System.out.println(
-                    "VERDICT: BROKEN, " + clientProblems.size() + " problems with Kafka's clients or transactions");
+                    "VERDICT: BROKEN, " + clientProblems.size() + " problems with Kafka's clients, transactions or queues");
             return false;
         } else if (exits.containsKey(EXIT_OUT_OF_MEMORY)) {
             System.out.println("VERDICT: BROKEN, a broker ran out of memory");
@@ -400,7 +413,8 @@ final class Chaos implements AutoCloseable {
         } else {
             System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered"
                     + (consumers > 0 ? "; all records were handled, and none again after its commit" : "")
-                    + (transfers.isPresent() ? "; every transfer was applied exactly once" : ""));
+                    + (transfers.isPresent() ? "; every transfer was applied exactly once" : "")
+                    + (queueLoad.isPresent() ? "; the queue, the delays and the route kept their guarantees" : ""));
         }
         return problems == 0 && group;
     }
@@ -427,6 +441,7 @@ final class Chaos implements AutoCloseable {
         members.close();
         kafkaClients.close();
         transfers.ifPresent(Transfers::close);
+        queueLoad.ifPresent(QueueLoad::close);
         cluster.close();
         network.close();
     }

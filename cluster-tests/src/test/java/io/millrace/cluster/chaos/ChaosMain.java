@@ -18,7 +18,7 @@ final class ChaosMain {
     private static final String USAGE =
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
-                             [--transactions]
+                             [--transactions] [--queues]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
@@ -30,6 +30,7 @@ final class ChaosMain {
               --kafka        also run Kafka's VerifiableProducer, and a VerifiableConsumer for each group protocol
               --transactions also run transfers between accounts, in workers that are killed and paused;
                              with --kafka, also Kafka's TransactionalMessageCopier and StreamsEosTest
+              --queues       also run a share group with key order, delayed messages and a route
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group, on 12 partitions
                              (default: no consumers and 3 partitions)
@@ -45,6 +46,7 @@ final class ChaosMain {
     private boolean secure;
     private boolean kafka;
     private boolean transactions;
+    private boolean queues;
 
     private ChaosMain() {}
 
@@ -80,6 +82,10 @@ final class ChaosMain {
                 transactions = true;
                 continue;
             }
+            if (option.equals("--queues")) {
+                queues = true;
+                continue;
+            }
             if (!remaining.hasNext()) {
                 throw new IllegalArgumentException(option + " needs a value");
             }
@@ -102,9 +108,9 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
-        if ((secure || kafka || transactions) && failovers > 0) {
+        if ((secure || kafka || transactions || queues) && failovers > 0) {
             throw new IllegalArgumentException(
-                    "--secure, --kafka and --transactions cannot be combined with --failovers");
+                    "--secure, --kafka, --transactions and --queues cannot be combined with --failovers");
         }
         Path directory = null;
         boolean passed = false;
@@ -135,11 +141,12 @@ final class ChaosMain {
     private boolean chaos(Path directory) throws Exception {
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
                 + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : "")
-                + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : ""));
+                + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
+                + (queues ? " --queues" : ""));
         int partitions = consumers > 0 ? 12 : 3;
         try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed, secure)) {
             closeOnExit(run);
-            return run.run(recordsPerSecond, millis, kafka, transactions);
+            return run.run(recordsPerSecond, millis, kafka, transactions, queues);
         }
     }
 

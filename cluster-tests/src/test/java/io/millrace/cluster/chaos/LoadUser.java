@@ -35,7 +35,7 @@ final class LoadUser {
                 Acl.allow(user, Operation.READ, kafkaTopic),
                 Acl.allow(user, Operation.READ, Resource.group(KafkaClients.CLASSIC)),
                 Acl.allow(user, Operation.READ, Resource.group(KafkaClients.KIP_848))));
-        for (String name : List.of(Transfers.NAME, KafkaTransactions.APPLICATION)) {
+        for (String name : List.of(Transfers.NAME, QueueLoad.NAME, KafkaTransactions.APPLICATION)) {
             for (Resource.Type type :
                     List.of(Resource.Type.TOPIC, Resource.Type.GROUP, Resource.Type.TRANSACTIONAL_ID)) {
                 rules.add(
