@@ -1,5 +1,7 @@
 package io.millrace.broker.api.share;
 
+import io.millrace.broker.error.ApiException;
+
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.share.MessageReader;
@@ -126,7 +128,8 @@ final class Acquisition {
                 })
                 .whenComplete((deliveries, thrown) -> {
                     if (thrown != null) {
-                        endLeases(backend, member, acquired.leases(), Action.RETURN);
+                        boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known && known.error() instanceof ApiError.RequestTimedOut;
+                        endLeases(backend, member, acquired.leases(), unreadable ? Action.UNREADABLE : Action.RETURN);
                     }
                 });
     }
@@ -173,7 +176,7 @@ final class Acquisition {
             delivery.deliveryCounts().add(lease.deliveryCount());
         }
         endLeases(backend, member, lost, Action.LOST);
-        endLeases(backend, member, unread, Action.RETURN);
+        endLeases(backend, member, unread, Action.UNREADABLE);
         return List.copyOf(deliveries.values());
     }
 

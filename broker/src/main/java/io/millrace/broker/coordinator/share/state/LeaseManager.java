@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.share.state;
 
+import java.util.HashMap;
+
 import io.millrace.broker.coordinator.format.StoredDelivery;
 import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredReceipt;
@@ -38,6 +40,8 @@ final class LeaseManager {
     /** A failed probe is delayed by this many pauses, so that other messages become the next probes. */
     private static final int PROBE_DELAY_PAUSES = 3;
 
+    private static final long AVOID_MILLIS = 30_000;
+
     private record WaitKey(String group, String memberId, Set<PartitionKey> partitions) {}
 
     private record Waiter(Acquire request, long untilMillis) {}
@@ -48,6 +52,8 @@ final class LeaseManager {
     private final ShareContext context;
     private final CircuitBreaker breaker;
     private final Map<WaitKey, Waiter> waiters = new LinkedHashMap<>();
+    /** Without this, the old messages of an unavailable partition would take up all requests. */
+    private final Map<PartitionKey, Long> avoidedUntilMillis = new HashMap<>();
 
     LeaseManager(ShareGroupState state, ShareContext context, CircuitBreaker breaker) {
         this.state = state;
@@ -85,10 +91,14 @@ final class LeaseManager {
         Comparator<NavigableSet<TrackedMessage>> order = breaker.isOpen()
                 ? Comparator.comparingLong(set -> -set.last().sequence())
                 : Comparator.comparingLong(set -> set.first().sequence());
+        avoidedUntilMillis.values().removeIf(millis -> millis <= context.nowMillis);
         List<TrackedMessage> chosen = new ArrayList<>();
         List<TrackedMessage> twins = new ArrayList<>();
         long bytes = 0;
-        for (NavigableSet<TrackedMessage> partition : deliverableTo(request).sorted(order).toList()) {
+        for (NavigableSet<TrackedMessage> partition : deliverableTo(request).sorted(Comparator.comparing(this::isAvoided).thenComparing(order)).toList()) {
+            if (isAvoided(partition) && !chosen.isEmpty()) {
+                break;
+            }
             Set<Long> offsets = new HashSet<>();
             for (TrackedMessage message : breaker.isOpen() ? partition.descendingSet() : partition) {
                 bytes += message.stored.getSizeBytes();
@@ -112,6 +122,10 @@ final class LeaseManager {
                 .filter(entry -> request.topicIds().contains(entry.getKey().topicId())
                         && (request.partitions().isEmpty() || request.partitions().contains(entry.getKey())))
                 .map(Map.Entry::getValue);
+    }
+
+    private boolean isAvoided(NavigableSet<TrackedMessage> partition) {
+        return avoidedUntilMillis.containsKey(partition.first().partition());
     }
 
     private int allowance() {
@@ -189,6 +203,10 @@ final class LeaseManager {
             }
             case RENEW -> state.transition(held, message -> message.delivery.toBuilder());
             case RETURN -> returnUncounted(held);
+            case UNREADABLE -> {
+                returnUncounted(held);
+                avoidedUntilMillis.put(action.partition(), context.nowMillis + AVOID_MILLIS);
+            }
             case LOST -> state.finish(held, Outcome.LOST);
         }
         if (action.action() != Action.RENEW) {

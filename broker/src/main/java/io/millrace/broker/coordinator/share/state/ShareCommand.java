@@ -48,6 +48,8 @@ public sealed interface ShareCommand {
         RENEW,
         /** Ends the lease without counting the delivery, because the message was not processed. */
         RETURN,
+        /** Like {@link #RETURN}, after a failed read. The group then prefers its other partitions for a while. */
+        UNREADABLE,
         /** Finishes a message whose record no longer exists. Only brokers use it. */
         LOST
     }

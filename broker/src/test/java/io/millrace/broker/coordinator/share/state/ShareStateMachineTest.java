@@ -182,6 +182,16 @@ class ShareStateMachineTest {
     }
 
     @Test
+    void unreadablePartitionDoesNotHoldUpTheOthers() {
+        produce(0, 2);
+        topic.add(new ShareCommand.ScannedMessage(new MessageLocation(new PartitionKey(5, 1), 2), 0, now, 1));
+        join(Map.of());
+        settle("a", Action.UNREADABLE, acquire("a", 1).get(0));
+        assertThat(acquire("a", 5)).containsExactly(2L);
+        assertThat(acquire("a", 5)).containsExactly(0L, 1L);
+    }
+
+    @Test
     void invalidSettingsCreateNoGroup() {
         for (var bad : List.of(Map.of("lease", "1"), Map.of("lease.ms", "99"), Map.of("ttl.ms", "1h"), Map.of("ordering", ""))) {
             assertThat(send(new ShareCommand.Alter("g", bad, List.of(), "n"))).isInstanceOf(ShareReply.Rejected.class);
