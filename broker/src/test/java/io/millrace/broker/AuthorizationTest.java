@@ -283,7 +283,9 @@ class AuthorizationTest {
             prepare("CreateRoute", fill(body("CreateRoute")));
         } else if (List.of("AlterUser", "DeleteUser").contains(rpc)) {
             prepare("CreateUser", fill(body("CreateUser")));
-        } else if (rpc.contains("ShareGroup") || rpc.contains("DeadLetter")) {
+        } else if (rpc.contains("DeadLetter")) {
+            prepare("Receive", fill(body("Receive")));
+        } else if (rpc.contains("ShareGroup")) {
             prepare("AlterShareGroup", fill(body("AlterShareGroup")));
         } else if (row.requires().contains("group")) {
             prepare("CommitOffsets", fill(COMMIT));
@@ -455,6 +457,9 @@ class AuthorizationTest {
         assertThat(alice.send("ListTopics", "{'includeInternal':true}"))
                 .contains("secret")
                 .doesNotContain("__groups");
+
+        assertThat(reason(admin.send("Receive", "{'subscribe':{'group':'g','topics':['__groups']}}")))
+                .isEqualTo("INVALID_TOPIC_NAME");
 
         grant(allow(READ, Resource.CLUSTER));
         assertThat(reason(alice.send("Fetch", "{'topic':'__groups'}"))).isEmpty();

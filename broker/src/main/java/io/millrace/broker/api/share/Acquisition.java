@@ -110,7 +110,7 @@ final class Acquisition {
                 bytesMax);
         return backend.coordinators()
                 .acquire(command, waitMillis, deadlineMillis)
-                .thenCompose(acquired -> acquired.leases().isEmpty()
+                .thenCompose(acquired -> acquired.runs().isEmpty()
                         ? CompletableFuture.completedFuture(List.of())
                         : read(acquired));
     }

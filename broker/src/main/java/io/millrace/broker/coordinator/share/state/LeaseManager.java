@@ -79,7 +79,7 @@ final class LeaseManager {
                 .setMemberId(request.memberId())
                 .setLeaseMillis(leaseMillis));
         state.count(Outcome.DELIVERED, chosen.size());
-        return new ShareReply.Acquired(
+        return ShareReply.Acquired.of(
                 chosen.stream().map(message -> new ShareReply.Lease(message.location(), message.delivery.getCount())).toList(),
                 leaseMillis,
                 chosen.stream().mapToInt(message -> message.stored.getSizeBytes()).sum());

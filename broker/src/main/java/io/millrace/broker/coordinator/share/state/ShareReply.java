@@ -2,6 +2,7 @@ package io.millrace.broker.coordinator.share.state;
 
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
@@ -17,8 +18,38 @@ public sealed interface ShareReply {
     /** @param deliveryCount the number of this delivery, starting at 1 */
     record Lease(MessageLocation location, int deliveryCount) {}
 
+    /** A lease, and further ones that differ from it only in their offsets. This keeps a reply small. */
+    record LeaseRun(Lease first, List<Long> moreOffsets) {
+        private Lease at(long offset) {
+            return new Lease(new MessageLocation(first.location().partition(), offset), first.deliveryCount());
+        }
+    }
+
     /** @param sizeBytes the total size of the messages, which is enough to read them */
-    record Acquired(List<Lease> leases, int leaseMillis, int sizeBytes) implements ShareReply {}
+    record Acquired(List<LeaseRun> runs, int leaseMillis, int sizeBytes) implements ShareReply {
+        public static Acquired of(List<Lease> leases, int leaseMillis, int sizeBytes) {
+            List<LeaseRun> runs = new ArrayList<>();
+            LeaseRun run = null;
+            for (Lease lease : leases) {
+                if (run != null && run.at(lease.location().offset()).equals(lease)) {
+                    run.moreOffsets().add(lease.location().offset());
+                } else {
+                    run = new LeaseRun(lease, new ArrayList<>());
+                    runs.add(run);
+                }
+            }
+            return new Acquired(runs, leaseMillis, sizeBytes);
+        }
+
+        public List<Lease> leases() {
+            List<Lease> leases = new ArrayList<>();
+            for (LeaseRun run : runs) {
+                leases.add(run.first());
+                run.moreOffsets().forEach(offset -> leases.add(run.at(offset)));
+            }
+            return leases;
+        }
+    }
 
     /** @param notLeased for each action, the offsets that the member does not hold */
     record Settled(List<List<Long>> notLeased) implements ShareReply {}
