@@ -33,6 +33,7 @@ import java.util.Set;
 /** A validated and type-checked expression, with what {@link FilterScan} needs to compute its cost. Immutable. */
 final class FilterProgram {
     private static final int DEPTH_MAX = 32;
+    private static final int TYPE_CONSTRUCTORS_MAX = 32;
     private static final int PATTERN_INSTRUCTIONS_MAX = 1_000;
     private static final Set<String> PARSING_FUNCTIONS = Set.of("duration", "timestamp", "double");
 
@@ -64,6 +65,7 @@ final class FilterProgram {
     private final Set<Long> selectOperands = new HashSet<>();
     private final Set<Long> parsedArguments = new HashSet<>();
     private final CelRuntime.Program executable;
+    private int typeConstructors;
 
     FilterProgram(String expression) {
         try {
@@ -100,6 +102,7 @@ final class FilterProgram {
         if (depth > DEPTH_MAX) {
             throw invalid(source, node, "the expression is nested more than " + DEPTH_MAX + " levels deep");
         }
+        countTypeConstructor(node, source);
         List<CelExpr> children = new ArrayList<>();
         switch (node.getKind()) {
             // Each .map(x, {x: x}) doubles the size of a type, so the type checker would need exponential time.
@@ -125,6 +128,19 @@ final class FilterProgram {
             default -> {}
         }
         children.forEach(child -> analyze(child, depth + 1, source));
+    }
+
+    /**
+     * Bounds the depth of types, because the type checker keeps a copy of a type for each use of a variable. The macros
+     * {@code map} and {@code filter} expand to a list literal.
+     */
+    private void countTypeConstructor(CelExpr node, CelSource source) {
+        boolean nestsType = node.getKind() == CelExpr.ExprKind.Kind.LIST
+                || node.callOrDefault().function().equals("type");
+        if (nestsType && ++typeConstructors > TYPE_CONSTRUCTORS_MAX) {
+            String counted = " list literals and calls of map(), filter() and type()";
+            throw invalid(source, node, "the expression has more than " + TYPE_CONSTRUCTORS_MAX + counted);
+        }
     }
 
     private void compilePattern(CelExpr node, CelSource source) {

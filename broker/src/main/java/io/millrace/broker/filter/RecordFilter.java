@@ -19,13 +19,11 @@ public final class RecordFilter {
     public static final RecordFilter ALL = new RecordFilter(null);
 
     private static final int CACHE_SIZE_MAX = 128;
+    /** A compiled filter can take more than 1 KiB of heap for each character of its expression. */
+    private static final int CACHE_CHARACTERS_MAX = 16 * LENGTH_MAX;
+
     private static final Map<String, RecordFilter> CACHE =
-            Collections.synchronizedMap(new LinkedHashMap<>(16, 0.75f, true) {
-                @Override
-                protected boolean removeEldestEntry(Map.Entry<String, RecordFilter> eldest) {
-                    return size() > CACHE_SIZE_MAX;
-                }
-            });
+            Collections.synchronizedMap(new LinkedHashMap<>(16, 0.75f, true));
 
     /** The outcome for one record. */
     public enum Result {
@@ -55,9 +53,19 @@ public final class RecordFilter {
         RecordFilter filter = CACHE.get(expression);
         if (filter == null) {
             filter = new RecordFilter(new FilterProgram(expression)); // outside the cache's lock
-            CACHE.put(expression, filter);
+            cache(expression, filter);
         }
         return filter;
+    }
+
+    private static void cache(String expression, RecordFilter filter) {
+        synchronized (CACHE) {
+            CACHE.put(expression, filter);
+            while (CACHE.size() > CACHE_SIZE_MAX
+                    || CACHE.keySet().stream().mapToInt(String::length).sum() > CACHE_CHARACTERS_MAX) {
+                CACHE.remove(CACHE.keySet().iterator().next());
+            }
+        }
     }
 
     /** Throws like {@link #compile} if the expression is too long. Cheap enough for any thread. */

@@ -117,7 +117,7 @@ final class RecordVariables implements CelVariableResolver {
                 }
                 yield parser.getLongValue(); // a double would round 64-bit ids
             }
-            case VALUE_NUMBER_FLOAT -> parser.getDoubleValue();
+            case VALUE_NUMBER_FLOAT -> parser.getDoubleValue() + 0.0; // in CEL-Java, -0.0 does not equal 0
             case VALUE_STRING -> parser.getText();
             case VALUE_TRUE, VALUE_FALSE -> parser.getBooleanValue();
             default -> NullValue.NULL_VALUE;

@@ -89,11 +89,28 @@ class RecordFilterTest {
         assertInvalid("1" + "+1".repeat(1_000) + ">0", "32");
         assertInvalid("json" + ".a".repeat(1_000), "32");
         assertInvalid("[1]" + ".map(x, {x: x})".repeat(25) + " == []", "map and message literals");
+        assertInvalid("[1]" + ".map(x, [[[x]]])".repeat(10) + " == []", "more than 32 list literals");
+        assertInvalid("[1]" + ".map(x, type(type(type(x))))".repeat(10) + " == []", "more than 32 list literals");
         assertInvalid("key.matches(json.pattern)", "string literal");
         assertInvalid("key.matches('((a{999}){999}){999}')", "repetition counts");
         assertInvalid("key.matches('(abcdefghijklm){100}')", "instructions");
         assertInvalid("key.matches('(?i)\\u1c80')", "case-insensitive");
         assertInvalid("key.matches(r'(?si:[a-\\x{1fff}])')", "case-insensitive");
+    }
+
+    @Test
+    void cacheKeepsOnlySixteenExpressionsOfTheMaximumLength() {
+        RecordFilter first = RecordFilter.compile("key == 'first'");
+        assertThat(RecordFilter.compile("key == 'first'")).isSameAs(first);
+        for (int i = 0; i < 16; i++) {
+            RecordFilter.compile("%2048s".formatted("json == " + i));
+        }
+        assertThat(RecordFilter.compile("key == 'first'")).isNotSameAs(first);
+    }
+
+    @Test
+    void negativeZeroEqualsZero() {
+        assertThat(test("json == 0 && json >= 0", "-0.0")).isEqualTo(Result.MATCH);
     }
 
     /** Without the limit, each expression would be true because of its last operand. */
@@ -104,7 +121,7 @@ class RecordFilterTest {
                 "json.list.all(a, json.list.all(b, json.list.all(c, json.absent)))",
                 "[key]" + ".map(x, x + x + x + x)".repeat(20) + " == []",
                 "[b'a']" + ".map(x, x + x + x + x)".repeat(20) + " == []",
-                "[1]" + ".map(x, [x, x, x, x])".repeat(20) + ".all(x, x == x)",
+                "[1]" + ".map(x, [x, x, x, x])".repeat(15) + ".all(x, x == x)",
                 "json.list.all(a, json == json)",
                 "json.text.contains(json.time)",
                 "json.text.matches('(a*b?){90}c')",
