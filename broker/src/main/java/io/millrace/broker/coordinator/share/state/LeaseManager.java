@@ -36,6 +36,7 @@ import java.util.stream.Stream;
  */
 final class LeaseManager {
     static final long WAIT_MILLIS_MAX = 2_000;
+    private static final int WAITS_PER_KEY_MAX = 4;
     private static final int MESSAGES_PER_EVENT_MAX = 2_000;
     /** A failed probe is delayed by this many pauses, so that other messages become the next probes. */
     private static final int PROBE_DELAY_PAUSES = 3;
@@ -44,7 +45,11 @@ final class LeaseManager {
 
     private record WaitKey(String group, String memberId, Set<PartitionKey> partitions) {}
 
-    private record Waiter(Acquire request, long untilMillis) {}
+    /**
+     * The latest requests with one key. Each has its own wait id, because a member can have two streams after it
+     * reconnects. With one id, their requests would end each other's waits in a busy loop.
+     */
+    private record Waiter(Acquire request, long untilMillis, List<Long> waitIds) {}
 
     private record Receipt(String action, PartitionKey partition, long offset) {}
 
@@ -63,13 +68,17 @@ final class LeaseManager {
 
     ShareReply acquire(Acquire request) {
         WaitKey key = new WaitKey(state.name, request.memberId(), request.partitions());
-        waiters.remove(key);
+        Waiter previous = waiters.remove(key);
         List<TrackedMessage> chosen = choose(request);
         int leaseMillis = state.settings.leaseMillis();
         if (chosen.isEmpty()) {
-            context.deferral = Optional.of(new Decision.Deferral(key, WAIT_MILLIS_MAX));
+            List<Long> waitIds = new ArrayList<>(List.of(++context.lastWaitId));
+            if (previous != null) {
+                previous.waitIds().stream().limit(WAITS_PER_KEY_MAX - 1).forEach(waitIds::add);
+            }
+            context.deferral = Optional.of(new Decision.Deferral(context.lastWaitId, WAIT_MILLIS_MAX));
             if (waiters.size() < 4 * context.limits.membersMax()) {
-                waiters.put(key, new Waiter(request, context.nowMillis + WAIT_MILLIS_MAX));
+                waiters.put(key, new Waiter(request, context.nowMillis + WAIT_MILLIS_MAX, waitIds));
             }
         } else if (breaker.isOpen()) {
             breaker.startPause();
@@ -133,7 +142,7 @@ final class LeaseManager {
         return Math.min(breaker.allowance(), context.limits.inFlightMax() - index.leased().size() - index.failedCount());
     }
 
-    /** Ends the wait of at most one request per deliverable message. */
+    /** Ends the wait of at most one member per deliverable message. */
     void wakeWaiters() {
         int remaining = Math.min(allowance(), state.index().deliverable.values().stream().mapToInt(Set::size).sum());
         for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
@@ -143,8 +152,10 @@ final class LeaseManager {
             } else if (remaining <= 0) {
                 return;
             } else if (deliverableTo(entry.getValue().request()).findAny().isPresent()) {
-                context.completions.add(new StateChange.Completion<>(
-                        entry.getKey(), new ShareReply.Acquired(List.of(), state.settings.leaseMillis(), 0)));
+                ShareReply empty = new ShareReply.Acquired(List.of(), state.settings.leaseMillis(), 0);
+                for (Long waitId : entry.getValue().waitIds()) {
+                    context.completions.add(new StateChange.Completion<>(waitId, empty));
+                }
                 entries.remove();
                 remaining--;
             }

@@ -18,6 +18,7 @@ final class ShareContext {
     long nowMillis;
 
     long lastEffectId;
+    long lastWaitId;
     int scansInFlight;
     /** The tracked messages of all groups, as of the previous event. */
     int tracked;
