@@ -195,6 +195,11 @@ class QueueApiTest extends SingleBrokerTestBase {
         assertThat(worker.received.take()).isEqualTo("1:b#1");
     }
 
+    @Test
+    void topicThatCannotHaveADeadLetterTopicIsRejected() throws Exception {
+        assertThat(new Worker(topic, "", "x".repeat(177)).end.get().getDescription()).contains("at most 176 characters");
+    }
+
     private void produce(String... values) {
         messages.produce(records(topic, 0, Stream.of(values).map(QueueApiTest::value).toArray(Record[]::new)));
     }
@@ -251,9 +256,13 @@ class QueueApiTest extends SingleBrokerTestBase {
         private final StreamObserver<ReceiveRequest> requests;
 
         Worker(String group, String memberId) {
+            this(group, memberId, topic);
+        }
+
+        Worker(String group, String memberId, String subscribed) {
             requests = QueueServiceGrpc.newStub(broker.channel()).receive(this);
             requests.onNext(ReceiveRequest.newBuilder()
-                    .setSubscribe(QueueSubscription.newBuilder().setGroup(group).addTopics(topic).setMemberId(memberId))
+                    .setSubscribe(QueueSubscription.newBuilder().setGroup(group).addTopics(subscribed).setMemberId(memberId))
                     .build());
             workers.add(this);
         }

@@ -12,11 +12,13 @@ import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
 import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
 import io.millrace.broker.coordinator.share.state.ShareReply;
 import io.millrace.broker.coordinator.share.state.ShareReply.Lease;
+import io.millrace.broker.coordinator.share.DeadLetterHeaders;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.v1.Settlement;
 import java.util.ArrayList;
@@ -33,6 +35,7 @@ import java.util.concurrent.CompletionStage;
 public final class ShareApi {
     private static final int MEMBER_ID_LENGTH_MAX = 64;
     private static final int TOPICS_MAX = 100;
+    private static final int TOPIC_LENGTH_MAX = TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
 
     /** Keeps a command within one message between brokers. */
     private static final int OFFSETS_MAX = 40_000;
@@ -140,6 +143,10 @@ public final class ShareApi {
         backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
         check(member.topics().size() <= TOPICS_MAX, "topics", "must have at most " + TOPICS_MAX + " entries");
         checkTopics(member.topics());
+        check(
+                member.topics().stream().allMatch(topic -> topic.length() <= TOPIC_LENGTH_MAX),
+                "topics",
+                "must have names of at most " + TOPIC_LENGTH_MAX + " characters, so that they can have dead-letter topics");
         checkOptional("client_id", member.clientId());
     }
 
