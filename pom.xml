@@ -244,12 +244,6 @@
           </exclusion>
         </exclusions>
       </dependency>
-      <!-- Compressed sets of offsets, for share groups. -->
-      <dependency>
-        <groupId>org.roaringbitmap</groupId>
-        <artifactId>RoaringBitmap</artifactId>
-        <version>1.6.30</version>
-      </dependency>
       <!-- Server side of the gRPC API, with server reflection. -->
       <dependency>
         <groupId>com.lightbend.akka.grpc</groupId>

@@ -151,8 +151,9 @@ public final class SchedulerApi {
                 .thenCompose(ended -> account.isClosed()
                         ? CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0))
                         : schedulers.find(topic, new SchedulerCommand.TakeChecks(topic.id(), group), timeouts.timeoutMillis(caller)))
-                .thenCompose(found -> withRecords(topic, found.entries(), account))
-                .thenApply(messages -> PollMessageChecksResponse.newBuilder()
+                .thenCompose(found -> {
+ authorizedProducer(caller, topic.name(), group); // the rights may have ended during the wait
+ return withRecords(topic, found.entries(), account);}).thenApply(messages -> PollMessageChecksResponse.newBuilder()
                         .addAllMessages(messages.stream().filter(ScheduledMessage::hasRecord).toList())
                         .build());
     }

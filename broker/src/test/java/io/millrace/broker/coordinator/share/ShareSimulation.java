@@ -182,6 +182,7 @@ final class ShareSimulation {
         network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
             if (succeeds && ((ShareReply.Settled) reply).notLeased().get(0).isEmpty()) {
                 check(!message.deadLettered, message, "was acknowledged as a dead letter");
+                check(count == message.latestCount, message, "was acknowledged with an expired lease");
                 message.acknowledged = true;
                 acknowledged++;
                 close(message);

@@ -51,7 +51,7 @@ final class LeaseManager {
      */
     private record Waiter(Acquire request, long untilMillis, List<Long> waitIds) {}
 
-    private record Receipt(String action, PartitionKey partition, long offset) {}
+    private record Receipt(String action, int deliveryCount, PartitionKey partition, long offset) {}
 
     private final ShareGroupState state;
     private final ShareContext context;
@@ -177,7 +177,7 @@ final class LeaseManager {
                     continue;
                 }
                 earlier = earlier == null ? receiptsOf(memberId) : earlier;
-                if (!earlier.contains(new Receipt(action.action().name(), action.partition(), offset))) {
+                if (!earlier.contains(new Receipt(action.action().name(), action.deliveryCount(), action.partition(), offset))) {
                     failed.add(offset);
                 }
             }
@@ -194,7 +194,7 @@ final class LeaseManager {
         for (StoredReceipt stored : state.receipts) {
             if (stored.getMemberId().equals(memberId)) {
                 PartitionKey partition = new PartitionKey(stored.getTopicId(), stored.getPartition());
-                stored.getOffsetsList().forEach(offset -> receipts.add(new Receipt(stored.getAction(), partition, offset)));
+                stored.getOffsetsList().forEach(offset -> receipts.add(new Receipt(stored.getAction(), stored.getDeliveryCount(), partition, offset)));
             }
         }
         return receipts;
@@ -223,7 +223,7 @@ final class LeaseManager {
         if (action.action() != Action.RENEW) {
             StoredReceipt.Builder receipt = StoredReceipt.newBuilder()
                     .setMemberId(memberId)
-                    .setAction(action.action().name())
+                    .setAction(action.action().name()).setDeliveryCount(action.deliveryCount())
                     .setTopicId(action.partition().topicId())
                     .setPartition(action.partition().partition());
             held.forEach(message -> receipt.addOffsets(message.stored.getOffset()));

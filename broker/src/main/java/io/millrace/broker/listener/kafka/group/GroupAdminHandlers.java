@@ -1,5 +1,10 @@
 package io.millrace.broker.listener.kafka.group;
 
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.DescribeGroupRequest;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
+
 import static io.millrace.broker.listener.kafka.group.GroupCalls.code;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
@@ -209,15 +214,31 @@ final class GroupAdminHandlers {
         };
     }
 
-    /** Deletes the consumer group, or else the share group, because the request does not name a type. */
+    /** Deletes a consumer group or a share group. The request names no type, so it fails if both exist. */
     private CompletionStage<Void> deleteGroup(String group, RequestContext caller) {
-        var shareGroup = DeleteShareGroupRequest.newBuilder().setGroup(group).build();
-        return apis.groups()
-                .deleteGroup(DeleteGroupRequest.newBuilder().setGroup(group).build(), caller)
-                .thenAccept(done -> {})
-                .exceptionallyCompose(thrown -> KafkaErrors.isUnknownGroup(thrown)
-                        ? apis.queues().admin().deleteShareGroup(shareGroup, caller).thenAccept(done -> {})
-                        : CompletableFuture.failedFuture(thrown));
+        apis.access().require(caller, Operation.DELETE, Resource.group(group));
+        var describe = DescribeShareGroupRequest.newBuilder().setGroup(group).build();
+        var delete = DeleteGroupRequest.newBuilder().setGroup(group).build();
+        return exists(apis.queues().admin().describeShareGroup(describe, caller)).thenCompose(isShareGroup -> isShareGroup
+                ? deleteShareGroup(group, caller)
+                : apis.groups().deleteGroup(delete, caller).thenAccept(done -> {}));
+    }
+
+    private CompletionStage<Void> deleteShareGroup(String group, RequestContext caller) {
+        var describe = DescribeGroupRequest.newBuilder().setGroup(group).build();
+        var delete = DeleteShareGroupRequest.newBuilder().setGroup(group).build();
+        return exists(apis.groups().describeGroup(describe, caller)).thenCompose(isAmbiguous -> {
+            if (isAmbiguous) {
+                throw new ApiError.InvalidRequest("group", "names both a consumer group and a share group").asException();
+            }
+            return apis.queues().admin().deleteShareGroup(delete, caller).thenAccept(done -> {});
+        });
+    }
+
+    private static CompletionStage<Boolean> exists(CompletionStage<?> description) {
+        return description.thenApply(found -> true).exceptionallyCompose(thrown -> KafkaErrors.isUnknownGroup(thrown)
+                ? CompletableFuture.completedFuture(false)
+                : CompletableFuture.failedFuture(thrown));
     }
 
     CompletionStage<DeleteGroupsResponseData> delete(DeleteGroupsRequestData data, KafkaRequest request) {

@@ -1,5 +1,8 @@
 package io.millrace.broker.listener.kafka.share;
 
+import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.protocol.v1.GroupServiceGrpc;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -37,6 +40,8 @@ import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
@@ -195,6 +200,10 @@ class ShareGroupProtocolTest {
             assertThatThrownBy(() -> admin.deleteShareGroups(names).all().get())
                     .hasCauseInstanceOf(GroupNotEmptyException.class);
         }
+        admin.alterConsumerGroupOffsets("managed", Map.of(new TopicPartition("managed", 0), new OffsetAndMetadata(1))).all().get();
+        assertThatThrownBy(() -> admin.deleteShareGroups(names).all().get()).hasCauseInstanceOf(InvalidRequestException.class);
+        assertThat(admin.listConsumerGroupOffsets("managed").partitionsToOffsetAndMetadata().get()).hasSize(1);
+        var unused = GroupServiceGrpc.newBlockingStub(broker.channel()).deleteGroup(DeleteGroupRequest.newBuilder().setGroup("managed").build());
         admin.deleteShareGroups(names).all().get();
         assertThatThrownBy(() -> admin.describeShareGroups(names).all().get())
                 .hasCauseInstanceOf(GroupIdNotFoundException.class);
