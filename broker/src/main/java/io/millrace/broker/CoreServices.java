@@ -1,9 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.broker.coordinator.share.ShareCoordinator;
-import io.millrace.broker.coordinator.share.state.ShareLimits;
-import io.millrace.broker.observability.metrics.ShareMeters;
-
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
@@ -29,9 +25,12 @@ import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.broker.coordinator.scheduler.SchedulerCoordinator;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerClock;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.broker.coordinator.share.ShareCoordinator;
+import io.millrace.broker.coordinator.share.state.ShareLimits;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinator;
 import io.millrace.broker.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.broker.observability.metrics.SchedulerMeters;
+import io.millrace.broker.observability.metrics.ShareMeters;
 import io.millrace.broker.observability.metrics.TransactionMeters;
 import io.millrace.broker.replicas.LocalReplicaHost;
 import io.millrace.broker.replicas.ReplicaManager;
@@ -207,7 +206,8 @@ final class CoreServices {
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(
-                CoordinatorManager.create(leaderDirectory, List.of(groups, transactions, shares, scheduler, routes), coordinatorSettings),
+                CoordinatorManager.create(
+                        leaderDirectory, List.of(groups, transactions, shares, scheduler, routes), coordinatorSettings),
                 "coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
             coordinators.tell(new CoordinatorManager.Observed(observed));
@@ -272,10 +272,11 @@ final class CoreServices {
         };
         SchedulerMeters meters = resources.metrics().scheduler();
         // Disk space is freed in whole segments, so copying payloads for less garbage would gain nothing.
-        SchedulerStateMachine.Limits limits = new SchedulerStateMachine.Limits(settings.scheduling().pendingMax(), settings.scheduling().cleanupInterval().toMillis(),
+        SchedulerStateMachine.Limits limits = new SchedulerStateMachine.Limits(
+                settings.scheduling().pendingMax(),
+                settings.scheduling().cleanupInterval().toMillis(),
                 Math.min(LocalReplicaHost.PAYLOAD_SEGMENT_BYTES, settings.log().segmentBytes()));
-        SchedulerCoordinator coordinator = new SchedulerCoordinator(
-                limits, clock, meters);
+        SchedulerCoordinator coordinator = new SchedulerCoordinator(limits, clock, meters);
         meters.registerPending(coordinator::pending);
         return coordinator;
     }

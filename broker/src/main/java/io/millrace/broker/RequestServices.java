@@ -107,7 +107,8 @@ final class RequestServices {
                 settings.requestBytesMax(),
                 shared.clocks()::latestMillis);
         PartitionReader reader = new PartitionReader(topics::metadata, gateway);
-        core.routes().connect(new RouteWorker(reader, producer, error -> ErrorDescriptions.describe(error).message()));
+        core.routes().connect(new RouteWorker(reader, producer, error -> ErrorDescriptions.describe(error)
+                .message()));
         resources.metrics().registerRoutes(core.routes());
         core.shares().connect(topics::metadata, reader, producer, topicChanges);
         startOrphanCheck(gateway, transactions, groups);

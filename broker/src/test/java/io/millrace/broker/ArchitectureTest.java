@@ -47,7 +47,12 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule ONLY_CODECS_USE_THE_PROTOBUF_LIBRARY = noClasses()
             .that()
-            .resideOutsideOfPackages("..broker.api..", "..broker.listener..", "..broker.coordinator.format", "..broker.filter", "..broker.coordinator.share.state")
+            .resideOutsideOfPackages(
+                    "..broker.api..",
+                    "..broker.listener..",
+                    "..broker.coordinator.format",
+                    "..broker.filter",
+                    "..broker.coordinator.share.state")
             .and()
             .haveNameNotMatching(".*Codec(\\$.*)?")
             .should()

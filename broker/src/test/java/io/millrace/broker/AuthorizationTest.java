@@ -229,7 +229,9 @@ class AuthorizationTest {
         assertThat(row.rights().isEmpty()).isEqualTo(row.requires().equals("any user"));
         long changesBefore = audit("change", ALICE).size();
         List<Acl> rights = row.rights().stream()
-                .map(right -> allow(right.operation(), new Resource(right.type(), resource(right.type()).name() + right.nameSuffix())))
+                .map(right -> allow(
+                        right.operation(),
+                        new Resource(right.type(), resource(right.type()).name() + right.nameSuffix())))
                 .toList();
         for (Acl right : rights) {
             Resource resource = new Resource(right.resourceType(), right.resourceName());

@@ -46,8 +46,13 @@ class ManagementTest extends SingleBrokerTestBase {
         openApi = new OpenApi(broker.http("/api/v1/openapi.yaml").body());
         topic = newTopic(1);
         messages.produce(records(topic, 0, value("x"), value("y")));
-        SchedulerServiceGrpc.newBlockingStub(broker.channel()).scheduleMessages(ScheduleMessagesRequest.newBuilder()
-                .setTopic(topic).addMessages(DelayedMessage.newBuilder().setRecord(value("z")).setDelayMillis(3_600_000)).build());
+        SchedulerServiceGrpc.newBlockingStub(broker.channel())
+                .scheduleMessages(ScheduleMessagesRequest.newBuilder()
+                        .setTopic(topic)
+                        .addMessages(DelayedMessage.newBuilder()
+                                .setRecord(value("z"))
+                                .setDelayMillis(3_600_000))
+                        .build());
         String route = "{'name':'copy','sourceTopic':'" + newTopic(1) + "','targetTopic':'" + topic + "'}";
         postAction("create-route", route.replace('\'', '"'));
         commit("readers", topic, 1);
@@ -119,8 +124,19 @@ class ManagementTest extends SingleBrokerTestBase {
 
     @Test
     void everyGetEndpointMatchesSpecification() throws Exception {
-        Map<String, String> examples =
-                Map.of("{topic}", topic, "{partition}", "0", "{route}", "copy", "{group}", "readers", "{id}", "writer", "{message}", topic + ":1");
+        Map<String, String> examples = Map.of(
+                "{topic}",
+                topic,
+                "{partition}",
+                "0",
+                "{route}",
+                "copy",
+                "{group}",
+                "readers",
+                "{id}",
+                "writer",
+                "{message}",
+                topic + ":1");
         List<String> pages = openApi.operations().stream()
                 .filter(operation -> operation.startsWith("GET "))
                 .toList();

@@ -27,9 +27,10 @@ final class PermissionsTable {
                     .map(right -> right.group(2).equals("DLQ")
                             ? new Right(Operation.valueOf(right.group(1)), Resource.Type.TOPIC, ".dlq")
                             : new Right(
-                            Operation.valueOf(right.group(1)),
-                            Resource.Type.valueOf(
-                                    right.group(2).replace(' ', '_').toUpperCase(Locale.ROOT)), ""))
+                                    Operation.valueOf(right.group(1)),
+                                    Resource.Type.valueOf(
+                                            right.group(2).replace(' ', '_').toUpperCase(Locale.ROOT)),
+                                    ""))
                     .toList();
         }
     }

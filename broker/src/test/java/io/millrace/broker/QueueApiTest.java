@@ -104,7 +104,10 @@ class QueueApiTest extends SingleBrokerTestBase {
                 .map(letter -> letter.getOriginalOffset() + " " + letter.getFailureReason())
                 .containsExactly("1 because", "2 because");
         assertThat(post("get-dead-letter", "{\"topic\":\"" + topic + "\"}")).contains("YQ==", otherGroup);
-        queues.purgeDeadLetters(PurgeDeadLettersRequest.newBuilder().setGroup(otherGroup).setTopic(topic).build());
+        queues.purgeDeadLetters(PurgeDeadLettersRequest.newBuilder()
+                .setGroup(otherGroup)
+                .setTopic(topic)
+                .build());
         assertThat(deadLetters(otherGroup)).isEmpty();
         assertThat(deadLetters(topic)).hasSize(2);
 
@@ -114,7 +117,9 @@ class QueueApiTest extends SingleBrokerTestBase {
         assertThat(deadLetters(topic)).isEmpty();
         assertThat(worker.settle(Action.ACKNOWLEDGE, 1L)).isEmpty();
         assertThat(worker.settle(Action.REJECT, 2L)).isEmpty();
-        assertThat(awaitDeadLetters(topic, 1)).map(DeadLetter::getOriginalOffset).containsExactly(2L);
+        assertThat(awaitDeadLetters(topic, 1))
+                .map(DeadLetter::getOriginalOffset)
+                .containsExactly(2L);
     }
 
     @Test
@@ -125,11 +130,14 @@ class QueueApiTest extends SingleBrokerTestBase {
         worker.receive(2);
         worker.settle(Action.REJECT, 0L);
         awaitDeadLetters(topic, 1);
-        admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic + ".dlq").build());
+        admin.deleteTopic(
+                DeleteTopicRequest.newBuilder().setName(topic + ".dlq").build());
 
         worker.settle(Action.REJECT, 1L);
 
-        assertThat(awaitDeadLetters(topic, 1)).map(DeadLetter::getOriginalOffset).containsExactly(1L);
+        assertThat(awaitDeadLetters(topic, 1))
+                .map(DeadLetter::getOriginalOffset)
+                .containsExactly(1L);
     }
 
     @Test
@@ -150,7 +158,9 @@ class QueueApiTest extends SingleBrokerTestBase {
     @Test
     void filterIsValidatedAndApplied() throws Exception {
         var alter = AlterShareGroupRequest.newBuilder().setGroup(topic);
-        assertThat(failure(() -> queues.alterShareGroup(alter.putSettings("filter", "json.n >").build())).reason())
+        assertThat(failure(() -> queues.alterShareGroup(
+                                alter.putSettings("filter", "json.n >").build()))
+                        .reason())
                 .isEqualTo(ErrorReason.INVALID_REQUEST);
         queues.alterShareGroup(alter.putSettings("filter", "json.n > 1").build());
         produce("{\"n\":1}", "not JSON", "{\"n\":2}");
@@ -197,23 +207,32 @@ class QueueApiTest extends SingleBrokerTestBase {
 
     @Test
     void topicThatCannotHaveADeadLetterTopicIsRejected() throws Exception {
-        assertThat(new Worker(topic, "", "x".repeat(177)).end.get().getDescription()).contains("at most 176 characters");
+        assertThat(new Worker(topic, "", "x".repeat(177)).end.get().getDescription())
+                .contains("at most 176 characters");
     }
 
     private void produce(String... values) {
-        messages.produce(records(topic, 0, Stream.of(values).map(QueueApiTest::value).toArray(Record[]::new)));
+        messages.produce(
+                records(topic, 0, Stream.of(values).map(QueueApiTest::value).toArray(Record[]::new)));
     }
 
     private void deleteRecords(long beforeOffset) {
-        admin.deleteRecords(DeleteRecordsRequest.newBuilder().setTopic(topic).setBeforeOffset(beforeOffset).build());
+        admin.deleteRecords(DeleteRecordsRequest.newBuilder()
+                .setTopic(topic)
+                .setBeforeOffset(beforeOffset)
+                .build());
     }
 
     private void redrive() {
-        queues.redriveDeadLetters(RedriveDeadLettersRequest.newBuilder().setGroup(topic).setTopic(topic).build());
+        queues.redriveDeadLetters(RedriveDeadLettersRequest.newBuilder()
+                .setGroup(topic)
+                .setTopic(topic)
+                .build());
     }
 
     private ShareGroupPartition progress() {
-        return queues.describeShareGroup(DescribeShareGroupRequest.newBuilder().setGroup(topic).build())
+        return queues.describeShareGroup(
+                        DescribeShareGroupRequest.newBuilder().setGroup(topic).build())
                 .getPartitions(0);
     }
 
@@ -232,7 +251,10 @@ class QueueApiTest extends SingleBrokerTestBase {
     /** Uses pages of one dead letter. */
     private List<DeadLetter> deadLetters(String group) {
         List<DeadLetter> all = new ArrayList<>();
-        var request = ListDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic).setLimit(1);
+        var request = ListDeadLettersRequest.newBuilder()
+                .setGroup(group)
+                .setTopic(topic)
+                .setLimit(1);
         do {
             ListDeadLettersResponse page = queues.listDeadLetters(request.build());
             all.addAll(page.getDeadLettersList());
@@ -262,7 +284,10 @@ class QueueApiTest extends SingleBrokerTestBase {
         Worker(String group, String memberId, String subscribed) {
             requests = QueueServiceGrpc.newStub(broker.channel()).receive(this);
             requests.onNext(ReceiveRequest.newBuilder()
-                    .setSubscribe(QueueSubscription.newBuilder().setGroup(group).addTopics(subscribed).setMemberId(memberId))
+                    .setSubscribe(QueueSubscription.newBuilder()
+                            .setGroup(group)
+                            .addTopics(subscribed)
+                            .setMemberId(memberId))
                     .build());
             workers.add(this);
         }

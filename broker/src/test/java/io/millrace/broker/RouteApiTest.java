@@ -64,29 +64,39 @@ class RouteApiTest extends SingleBrokerTestBase {
     }
 
     private static List<String> values(String topic) {
-        return read(topic).stream().map(record -> record.getValue().toStringUtf8()).toList();
+        return read(topic).stream()
+                .map(record -> record.getValue().toStringUtf8())
+                .toList();
     }
 
     @Test
     void copiesMatchingRecordsOfABatchThatNeedsSeveralWrites() {
         String target = newTopic(1);
-        List<String> sent = IntStream.range(0, 1_500).mapToObj(n -> "{\"n\":" + n + "}" + " ".repeat(500)).toList();
+        List<String> sent = IntStream.range(0, 1_500)
+                .mapToObj(n -> "{\"n\":" + n + "}" + " ".repeat(500))
+                .toList();
         messages.produce(batches(source, batch("not JSON"), batch(Compression.GZIP, sent.toArray(String[]::new))));
         routeTo(target, "json.n >= 100", true);
 
-        assertThat(await(it -> it.getRoutedRecords() >= 1_400).getFilterFailures()).isEqualTo(1);
+        assertThat(await(it -> it.getRoutedRecords() >= 1_400).getFilterFailures())
+                .isEqualTo(1);
         assertThat(values(target)).isEqualTo(sent.subList(100, 1_500));
     }
 
     @Test
     void appliesTheRulesOfTheTargetToEachRecord() {
-        String target = newTopicWith(
-                Map.of("cleanup.policy", "compact", "max.message.bytes", "2000"));
-        Record.Builder builder = value("good").toBuilder().setKey(utf8("k")).setTimestampMillis(System.currentTimeMillis() - 9);
+        String target = newTopicWith(Map.of("cleanup.policy", "compact", "max.message.bytes", "2000"));
+        Record.Builder builder =
+                value("good").toBuilder().setKey(utf8("k")).setTimestampMillis(System.currentTimeMillis() - 9);
         builder.addHeadersBuilder().setKey("h").setValue(utf8("v"));
         Record good = builder.build();
         routeTo(target, "", false);
-        messages.produce(records(source, 0, value("no key"), builder.setValue(utf8("x".repeat(3_000))).build(), good));
+        messages.produce(records(
+                source,
+                0,
+                value("no key"),
+                builder.setValue(utf8("x".repeat(3_000))).build(),
+                good));
 
         Route done = await(it -> it.getRoutedRecords() > 0);
         assertThat(done.getRejectedRecords()).isEqualTo(2);
@@ -110,11 +120,16 @@ class RouteApiTest extends SingleBrokerTestBase {
         routeTo(target, "", false);
         var transactions = TransactionServiceGrpc.newBlockingStub(broker.channel());
         var open = transactions
-                .beginTransaction(BeginTransactionRequest.newBuilder().setTransactionalId(source).build())
+                .beginTransaction(BeginTransactionRequest.newBuilder()
+                        .setTransactionalId(source)
+                        .build())
                 .getTransaction();
-        messages.produce(records(source, 0, value("aborted")).toBuilder().setTransaction(open).build());
+        messages.produce(records(source, 0, value("aborted")).toBuilder()
+                .setTransaction(open)
+                .build());
         messages.produce(records(source, 0, value("plain")));
-        transactions.abortTransaction(EndTransactionRequest.newBuilder().setTransaction(open).build());
+        transactions.abortTransaction(
+                EndTransactionRequest.newBuilder().setTransaction(open).build());
 
         await(it -> it.getPartitions(0).getOffset() == 3);
         assertThat(values(target)).containsExactly("plain");
@@ -128,7 +143,11 @@ class RouteApiTest extends SingleBrokerTestBase {
         routes.pauseRoute(route);
         messages.produce(records(source, 0, value("a"), value("b"), value("c")));
         await(it -> it.getLag() == 3);
-        admin.deleteRecords(DeleteRecordsRequest.newBuilder().setTopic(source).setPartition(0).setBeforeOffset(3).build());
+        admin.deleteRecords(DeleteRecordsRequest.newBuilder()
+                .setTopic(source)
+                .setPartition(0)
+                .setBeforeOffset(3)
+                .build());
         routes.resumeRoute(route);
 
         assertThat(await(it -> it.getLag() == 0).getExpiredRecords()).isEqualTo(2);
@@ -143,13 +162,15 @@ class RouteApiTest extends SingleBrokerTestBase {
         await(it -> it.getRoutedRecords() == 1);
         routes.deleteRoute(route);
         routeTo(target, "", false);
-        admin.alterTopic(AlterTopicRequest.newBuilder().setName(source).setPartitions(2).build());
+        admin.alterTopic(
+                AlterTopicRequest.newBuilder().setName(source).setPartitions(2).build());
         messages.produce(records(source, 0, value("b")));
         messages.produce(records(source, 1, value("c")));
         await(it -> it.getRoutedRecords() == 2);
 
         assertThat(values(target)).containsExactlyInAnyOrder("a", "b", "c");
-        assertThat(broker.http("/metrics").body()).containsPattern("millrace_route_records_total.outcome=.routed.. [1-9]");
+        assertThat(broker.http("/metrics").body())
+                .containsPattern("millrace_route_records_total.outcome=.routed.. [1-9]");
         admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(target).build());
         assertThat(await(it -> it.getState() == Route.State.FAILED).getError()).contains("target topic was deleted");
     }
@@ -168,6 +189,7 @@ class RouteApiTest extends SingleBrokerTestBase {
         var builder = new RecordBatchBuilder(1_000).producer(new WriteId("w", 0).producerId(), (short) 0, 0);
         builder.tryAppend(System.currentTimeMillis(), null, Bytes.utf8("x"), List.of());
 
-        assertThatThrownBy(() -> messages.produce(batches(source, builder.build()))).hasMessageContaining("reserved for brokers");
+        assertThatThrownBy(() -> messages.produce(batches(source, builder.build())))
+                .hasMessageContaining("reserved for brokers");
     }
 }

@@ -43,10 +43,12 @@ class SchedulerApiTest {
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        broker = TestBroker.start(directory, Map.of(
-                "millrace.segment-size", "64 KiB",
-                "millrace.scheduler.cleanup-interval", "200 ms",
-                "millrace.scheduler.max-pending", "50"));
+        broker = TestBroker.start(
+                directory,
+                Map.of(
+                        "millrace.segment-size", "64 KiB",
+                        "millrace.scheduler.cleanup-interval", "200 ms",
+                        "millrace.scheduler.max-pending", "50"));
         scheduler = SchedulerServiceGrpc.newBlockingStub(broker.channel());
     }
 
@@ -58,20 +60,28 @@ class SchedulerApiTest {
     @Test
     void oldPayloadSurvivesTheTruncationOfItsOffset() {
         create("old", Map.of());
-        Record record = Record.newBuilder().setKey(utf8("k")).addHeaders(Header.newBuilder().setKey("topic")).build();
+        Record record = Record.newBuilder()
+                .setKey(utf8("k"))
+                .addHeaders(Header.newBuilder().setKey("topic"))
+                .build();
         String id = schedule(request("old", delayed(record)));
         schedule(request("old", delayed(value("x".repeat(500_000))).setDelayMillis(0)));
 
         var messages = MessageServiceGrpc.newBlockingStub(broker.channel());
-        var offsets = ListOffsetsRequest.newBuilder().setTopic(TopicName.SCHEDULER_PAYLOADS)
-                .setPartition(KeyPartitioner.forKey(Bytes.utf8("old"), 8)).build();
+        var offsets = ListOffsetsRequest.newBuilder()
+                .setTopic(TopicName.SCHEDULER_PAYLOADS)
+                .setPartition(KeyPartitioner.forKey(Bytes.utf8("old"), 8))
+                .build();
         long end = messages.listOffsets(offsets).getLatest();
         // The end may already include the copy, which is not truncated.
         while (messages.listOffsets(offsets).getEarliest() < end - 1) {
             Thread.onSpinWait();
         }
 
-        var describe = DescribeScheduledMessageRequest.newBuilder().setId(id).setIncludeRecord(true).build();
+        var describe = DescribeScheduledMessageRequest.newBuilder()
+                .setId(id)
+                .setIncludeRecord(true)
+                .build();
         assertThat(scheduler.describeScheduledMessage(describe).getRecord()).isEqualTo(record);
     }
 
@@ -90,13 +100,20 @@ class SchedulerApiTest {
         create("strict", Map.of("cleanup.policy", "compact", "max.message.bytes", "2000"));
         Record keyed = Record.newBuilder().setKey(utf8("k")).build();
         Map.of(
-                delayed(value("no key")), ErrorReason.INVALID_REQUEST,
-                delayed(keyed).clearTime(), ErrorReason.INVALID_REQUEST,
-                delayed(keyed).setDeliverAtMillis(Long.MAX_VALUE), ErrorReason.INVALID_REQUEST,
-                delayed(keyed).setPartition(1), ErrorReason.UNKNOWN_PARTITION,
-                delayed(keyed.toBuilder().setValue(utf8("x".repeat(2_000))).build()), ErrorReason.MESSAGE_TOO_LARGE)
-            .forEach((message, reason) -> assertRejected(request("strict", delayed(keyed)).addMessages(message), reason));
-        assertRejected(request("strict", delayed(keyed)).addAllMessages(Collections.nCopies(50, delayed(keyed).build())), ErrorReason.TOO_MANY_SCHEDULED_MESSAGES);
+                        delayed(value("no key")), ErrorReason.INVALID_REQUEST,
+                        delayed(keyed).clearTime(), ErrorReason.INVALID_REQUEST,
+                        delayed(keyed).setDeliverAtMillis(Long.MAX_VALUE), ErrorReason.INVALID_REQUEST,
+                        delayed(keyed).setPartition(1), ErrorReason.UNKNOWN_PARTITION,
+                        delayed(keyed.toBuilder()
+                                        .setValue(utf8("x".repeat(2_000)))
+                                        .build()),
+                                ErrorReason.MESSAGE_TOO_LARGE)
+                .forEach((message, reason) ->
+                        assertRejected(request("strict", delayed(keyed)).addMessages(message), reason));
+        assertRejected(
+                request("strict", delayed(keyed))
+                        .addAllMessages(Collections.nCopies(50, delayed(keyed).build())),
+                ErrorReason.TOO_MANY_SCHEDULED_MESSAGES);
         assertRejected(request(TopicName.SCHEDULER, delayed(keyed)), ErrorReason.INVALID_REQUEST);
         assertThat(pending("strict")).isZero();
     }
@@ -111,10 +128,17 @@ class SchedulerApiTest {
         List<ThrowingCallable> calls = List.of(
                 () -> messages.fetch(FetchRequest.newBuilder().setTopic(topic).build()),
                 () -> messages.produce(SingleBrokerTestBase.records(topic, 0, value("x"))),
-                () -> admin.deleteRecords(DeleteRecordsRequest.newBuilder().setTopic(topic).build()),
-                () -> admin.alterTopic(AlterTopicRequest.newBuilder().setName(topic).putSettings("retention.ms", "60000").build()),
-                () -> admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build()));
-        calls.forEach(call -> assertThatThrownBy(call).hasMessageContaining("INVALID_ARGUMENT").hasMessageContaining("internal"));
+                () -> admin.deleteRecords(
+                        DeleteRecordsRequest.newBuilder().setTopic(topic).build()),
+                () -> admin.alterTopic(AlterTopicRequest.newBuilder()
+                        .setName(topic)
+                        .putSettings("retention.ms", "60000")
+                        .build()),
+                () -> admin.deleteTopic(
+                        DeleteTopicRequest.newBuilder().setName(topic).build()));
+        calls.forEach(call -> assertThatThrownBy(call)
+                .hasMessageContaining("INVALID_ARGUMENT")
+                .hasMessageContaining("internal"));
     }
 
     private static void assertRejected(ScheduleMessagesRequest.Builder request, ErrorReason reason) {
@@ -122,8 +146,13 @@ class SchedulerApiTest {
     }
 
     private static void create(String topic, Map<String, String> settings) {
-        AdminServiceGrpc.newBlockingStub(broker.channel()).createTopic(CreateTopicRequest.newBuilder()
-                .setName(topic).setPartitions(1).setReplicationFactor(1).putAllSettings(settings).build());
+        AdminServiceGrpc.newBlockingStub(broker.channel())
+                .createTopic(CreateTopicRequest.newBuilder()
+                        .setName(topic)
+                        .setPartitions(1)
+                        .setReplicationFactor(1)
+                        .putAllSettings(settings)
+                        .build());
     }
 
     private static DelayedMessage.Builder delayed(Record record) {
@@ -139,6 +168,10 @@ class SchedulerApiTest {
     }
 
     private static long pending(String topic) {
-        return scheduler.listScheduledMessages(ListScheduledMessagesRequest.newBuilder().setTopic(topic).build()).getTotal();
+        return scheduler
+                .listScheduledMessages(ListScheduledMessagesRequest.newBuilder()
+                        .setTopic(topic)
+                        .build())
+                .getTotal();
     }
 }

@@ -134,7 +134,7 @@ final class ControllerDecisions {
         // Only brokers request the internal topics. The API layer rejects such requests from users.
         Optional<String> problem = TopicName.COORDINATOR_TOPICS.contains(request.name())
                 ? Optional.empty()
-                        : TopicName.validationErrorForCreate(request.name());
+                : TopicName.validationErrorForCreate(request.name());
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidTopicName(request.name(), problem.get()));
         }

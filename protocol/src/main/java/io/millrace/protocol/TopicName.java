@@ -38,7 +38,8 @@ public final class TopicName {
     public static final String SCHEDULER_PAYLOADS = "__scheduler_payloads";
 
     /** The internal topics that brokers create on demand. */
-    public static final Set<String> COORDINATOR_TOPICS = Set.of(GROUPS, TRANSACTIONS, SHARES, SCHEDULER, SCHEDULER_PAYLOADS, ROUTES);
+    public static final Set<String> COORDINATOR_TOPICS =
+            Set.of(GROUPS, TRANSACTIONS, SHARES, SCHEDULER, SCHEDULER_PAYLOADS, ROUTES);
 
     private TopicName() {}
 

@@ -26,7 +26,8 @@ public final class DelayedMessageSample {
         ProducerRecord pay = ProducerRecord.of(topic, Bytes.utf8("pay o-17"));
         ProducerRecord ship = ProducerRecord.of(topic, Bytes.utf8("ship o-17"));
         String payId = scheduler.schedule(pay, Duration.ofDays(7)).join().id();
-        ScheduleReceipt receipt = scheduler.schedule(ship, Duration.ofMillis(200)).join();
+        ScheduleReceipt receipt =
+                scheduler.schedule(ship, Duration.ofMillis(200)).join();
 
         // The customer has paid. The state shows whether the cancellation or the delivery came first.
         Sample.require(scheduler.cancel(payId) == ScheduledMessage.State.CANCELLED, "the reminder is cancelled");

@@ -34,7 +34,8 @@ public final class FilterSample {
             consumer.assign(consumer.partitionsOf(TOPIC));
             while (received.isEmpty()) {
                 consumer.poll(Duration.ofSeconds(1))
-                        .forEach(record -> received.add(Objects.requireNonNull(record.value()).toUtf8()));
+                        .forEach(record -> received.add(
+                                Objects.requireNonNull(record.value()).toUtf8()));
             }
         }
         System.out.println("received " + received);

@@ -207,7 +207,8 @@ class CliWithBrokersTest {
 
         assertThat(cli("consume filtered -e --filter json>10").out()).isEqualTo("20\n30\n");
         assertThat(cli("consume filtered -e --filter json>99").out()).isEmpty();
-        assertThat(cli("consume filtered -e --filter json>10 -g filtered").out()).isEqualTo("20\n30\n");
+        assertThat(cli("consume filtered -e --filter json>10 -g filtered").out())
+                .isEqualTo("20\n30\n");
         assertThat(cli("consume filtered -e -g filtered").out()).isEmpty();
     }
 

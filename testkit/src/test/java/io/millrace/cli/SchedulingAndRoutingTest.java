@@ -73,8 +73,12 @@ class SchedulingAndRoutingTest {
                 .withHeader("null", null)
                 .withHeader("text", Bytes.utf8("a"));
         Instant tomorrow = Instant.ofEpochMilli(System.currentTimeMillis()).plus(DAY);
-        ScheduleReceipt later = scheduler.schedule(record.withPartition(2), tomorrow.plusNanos(1)).join();
-        ScheduleReceipt soon = scheduler.schedule(record.withPartition(0), Duration.ofMillis(300)).join();
+        ScheduleReceipt later = scheduler
+                .schedule(record.withPartition(2), tomorrow.plusNanos(1))
+                .join();
+        ScheduleReceipt soon = scheduler
+                .schedule(record.withPartition(0), Duration.ofMillis(300))
+                .join();
 
         ConsumerRecord delivered = read("content", 1).get(0);
 
@@ -90,7 +94,8 @@ class SchedulingAndRoutingTest {
     @Test
     void overdueLinesAreDeliveredInOrder() {
         createTopics("overdue");
-        List<String> lines = IntStream.range(0, 2_100).mapToObj(Integer::toString).toList();
+        List<String> lines =
+                IntStream.range(0, 2_100).mapToObj(Integer::toString).toList();
 
         cli(0, "produce overdue --deliver-at 2020-01-01T00:00:00Z", String.join("\n", lines));
 
@@ -100,18 +105,25 @@ class SchedulingAndRoutingTest {
     @Test
     void pendingMessagesAreListedShownAndCancelled() throws IOException {
         createTopics("pending");
-        List<String> ids = cli(0, "produce pending --delay 7d -K : -H h=1", "k:v\n".repeat(1_005)).lines().toList();
+        List<String> ids = cli(0, "produce pending --delay 7d -K : -H h=1", "k:v\n".repeat(1_005))
+                .lines()
+                .toList();
         String first = ids.get(0);
 
-        assertThat(scheduler.list("pending", 2_000)).extracting(ScheduledMessage::id).hasSize(1_005).isEqualTo(ids);
-        assertThat(scheduler.describe(first, false).deliverAt()).isAfter(Instant.now().plus(Duration.ofDays(6)));
+        assertThat(scheduler.list("pending", 2_000))
+                .extracting(ScheduledMessage::id)
+                .hasSize(1_005)
+                .isEqualTo(ids);
+        assertThat(scheduler.describe(first, false).deliverAt())
+                .isAfter(Instant.now().plus(Duration.ofDays(6)));
         assertThat(cli(0, "scheduled show " + first, "")).contains("PENDING", "Key: k\nHeader h: 1\nValue: v\n");
         assertThat(json("scheduled show " + first).path("value").asText()).isEqualTo("v");
 
         cli(0, "scheduled cancel " + first, "");
 
         assertThat(json("scheduled show " + first).path("state").asText()).isEqualTo("CANCELLED");
-        assertThat(json("scheduled list pending --limit 2").findValuesAsText("id")).isEqualTo(ids.subList(1, 3));
+        assertThat(json("scheduled list pending --limit 2").findValuesAsText("id"))
+                .isEqualTo(ids.subList(1, 3));
     }
 
     @Test
@@ -124,9 +136,12 @@ class SchedulingAndRoutingTest {
         assertThat(cli(2, "produce invalid --delay 1h --deliver-at 5", "")).contains("cannot be used together");
         assertThat(cli(2, "produce invalid --deliver-at noon", "")).contains("ISO 8601");
         assertThat(cli(1, "scheduled show nonsense", "")).contains("not the id of a scheduled message");
-        assertThatThrownBy(() -> scheduler.schedule(record("invalid", "a"), Instant.MAX).join())
+        assertThatThrownBy(() ->
+                        scheduler.schedule(record("invalid", "a"), Instant.MAX).join())
                 .hasMessageContaining("366");
-        assertThatThrownBy(() -> scheduler.schedule(List.of(record("invalid", "a"), record("other", "b")), DAY).join())
+        assertThatThrownBy(() -> scheduler
+                        .schedule(List.of(record("invalid", "a"), record("other", "b")), DAY)
+                        .join())
                 .isInstanceOf(IllegalArgumentException.class);
         assertThat(scheduler.list("invalid", 10)).hasSize(1);
     }
@@ -138,7 +153,8 @@ class SchedulingAndRoutingTest {
             String rolledBack = producer.prepare(record("decided", "rolled back"));
             String committed = producer.prepare(record("decided", "committed"));
             String undecided = producer.prepare(record("decided", "undecided"));
-            String delayed = scheduler.schedule(record("decided", "delayed"), DAY).join().id();
+            String delayed =
+                    scheduler.schedule(record("decided", "delayed"), DAY).join().id();
             assertThat(producer.rollback(rolledBack)).isTrue();
             assertThat(producer.commit(committed)).isTrue();
 
@@ -168,7 +184,9 @@ class SchedulingAndRoutingTest {
             producer.prepare(record("checked", "a"));
 
             assertThat(values("checked", 1)).containsExactly("a");
-            assertThat(checked).hasSizeGreaterThan(1).containsOnly(record("checked", "a").withPartition(0));
+            assertThat(checked)
+                    .hasSizeGreaterThan(1)
+                    .containsOnly(record("checked", "a").withPartition(0));
         }
     }
 
@@ -201,7 +219,8 @@ class SchedulingAndRoutingTest {
         assertThat(cli(0, "route describe r", "")).contains("json.n>5", "Filter failures: 1");
         assertThat(json("route describe r").at("/partitions/0/offset").asLong()).isBetween(3L, 4L);
         assertThat(cli(1, "route create back --from big --to all", "")).contains("cycle");
-        assertThat(cli(1, "route create bad --from all --to big --when json.n>", "")).contains("column");
+        assertThat(cli(1, "route create bad --from all --to big --when json.n>", ""))
+                .contains("column");
 
         cli(0, "route delete r", "");
         assertThat(client.routes().list()).isEmpty();
@@ -218,7 +237,9 @@ class SchedulingAndRoutingTest {
     }
 
     private static List<String> values(String topic, int count) {
-        return read(topic, count).stream().map(record -> Objects.requireNonNull(record.value()).toUtf8()).toList();
+        return read(topic, count).stream()
+                .map(record -> Objects.requireNonNull(record.value()).toUtf8())
+                .toList();
     }
 
     private static List<ConsumerRecord> read(String topic, int count) {

@@ -166,7 +166,8 @@ class WorkQueueTest {
         assertThat(cli("queue configure a -s max.retries=7")).containsPattern("max.retries +7");
         for (String group : List.of("a", "b")) {
             assertThat(cli("queue consume mail -n 1 -g " + group)).isEqualTo("ann\n");
-            assertThat(cli("queue consume mail -n 1 --reject bounced -g " + group)).isEqualTo("bob\n");
+            assertThat(cli("queue consume mail -n 1 --reject bounced -g " + group))
+                    .isEqualTo("bob\n");
             awaitDeadLetter(group, "mail");
         }
         assertThat(cli("dlq show mail 0:0")).contains("\"bob\"", "dlq.failure.reason", "bounced");
@@ -179,7 +180,9 @@ class WorkQueueTest {
 
         cli("dlq purge mail -g b");
         assertThat(cli("dlq list mail -g b")).hasLineCount(1);
-        assertThat(cli("dlq list mail -g a")).containsPattern("0:0 +0:1 +k +0 +bounced").hasLineCount(2);
+        assertThat(cli("dlq list mail -g a"))
+                .containsPattern("0:0 +0:1 +k +0 +bounced")
+                .hasLineCount(2);
         cli("dlq redrive mail -g a");
         assertThat(cli("queue consume mail -n 1 -g a --format %t/%o/%v/%h")).isEqualTo("mail/1/bob/");
         send("mail", "k", "cy");

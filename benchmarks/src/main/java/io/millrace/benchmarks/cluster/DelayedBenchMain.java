@@ -109,8 +109,13 @@ final class DelayedBenchMain implements Callable<Integer> {
 
             // The broker is killed as the first message becomes due, so the maximum lateness is the failover time.
             long victim = pids.remove(busiestCoordinator(client) - 1);
-            measure("failover", scheduler, consumer, FAILOVER_SECONDS, Duration.ofSeconds(FAILOVER_SECONDS), () ->
-                    ProcessHandle.of(victim).orElseThrow().destroyForcibly());
+            measure(
+                    "failover",
+                    scheduler,
+                    consumer,
+                    FAILOVER_SECONDS,
+                    Duration.ofSeconds(FAILOVER_SECONDS),
+                    () -> ProcessHandle.of(victim).orElseThrow().destroyForcibly());
             printMemory("after the failover", pids);
         }
         return 0;
@@ -140,7 +145,8 @@ final class DelayedBenchMain implements Callable<Integer> {
             List<CompletableFuture<?>> receipts = new ArrayList<>();
             for (long tick = 0; tick < ticks; tick++) {
                 Instant sendAt = Instant.ofEpochMilli(startMillis + tick * TICK_MILLIS);
-                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(sendAt.toEpochMilli() - System.currentTimeMillis()));
+                LockSupport.parkNanos(
+                        TimeUnit.MILLISECONDS.toNanos(sendAt.toEpochMilli() - System.currentTimeMillis()));
                 receipts.add(scheduler.schedule(records(MESSAGES_PER_TICK), sendAt.plus(delay)));
             }
             receipts.forEach(CompletableFuture::join);
@@ -169,7 +175,10 @@ final class DelayedBenchMain implements Callable<Integer> {
         sender.join();
         print(
                 "Lateness, %s: p50 %,d ms, p99 %,d ms, maximum %,d ms",
-                phase, lateMillis.getValueAtPercentile(50), lateMillis.getValueAtPercentile(99), lateMillis.getMaxValue());
+                phase,
+                lateMillis.getValueAtPercentile(50),
+                lateMillis.getValueAtPercentile(99),
+                lateMillis.getMaxValue());
     }
 
     private List<ProducerRecord> records(int count) {
@@ -184,7 +193,8 @@ final class DelayedBenchMain implements Callable<Integer> {
     private static int busiestCoordinator(MillraceClient client) {
         Map<Integer, Long> records = new HashMap<>();
         for (var partition : client.admin().describeTopic("__scheduler").partitions()) {
-            records.merge(partition.leader().orElseThrow(), partition.highWatermark().orElse(0), Long::sum);
+            records.merge(
+                    partition.leader().orElseThrow(), partition.highWatermark().orElse(0), Long::sum);
         }
         return Collections.max(records.entrySet(), Map.Entry.comparingByValue()).getKey();
     }
@@ -195,7 +205,9 @@ final class DelayedBenchMain implements Callable<Integer> {
         for (long pid : pids) {
             resident.add(ProcessUsage.of(List.of(pid)).rssBytes() >> 20);
             var unused = jcmd(pid, "GC.run");
-            heap.add(HEAP_USED.matcher(jcmd(pid, "GC.heap_info")).results()
+            heap.add(HEAP_USED
+                    .matcher(jcmd(pid, "GC.heap_info"))
+                    .results()
                     .map(used -> Long.parseLong(used.group(1)) >> 10)
                     .reduce(Long::sum)
                     .orElseThrow(() -> new IOException("jcmd did not report the heap of process " + pid)));

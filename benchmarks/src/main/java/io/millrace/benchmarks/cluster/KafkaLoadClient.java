@@ -176,7 +176,8 @@ final class KafkaLoadClient implements LoadClient {
 
     @Override
     public void createQueue(String topic, int partitions) throws Exception {
-        var change = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
+        var change =
+                new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
         admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, topic), List.of(change)))
                 .all()
                 .get();

@@ -80,10 +80,14 @@ final class QueueScenario {
         return new TaskResult(
                 null,
                 Map.of(
-                        Metric.RECORDS_PER_SECOND, count / seconds,
-                        Metric.SERVER_CPU, meter.serverCpuSeconds() / count * 1e6,
-                        Metric.CLIENT_CPU, meter.clientCpuSeconds() / count * 1e6,
-                        Metric.SERVER_RSS, meter.serverRssMebibytes()),
+                        Metric.RECORDS_PER_SECOND,
+                        count / seconds,
+                        Metric.SERVER_CPU,
+                        meter.serverCpuSeconds() / count * 1e6,
+                        Metric.CLIENT_CPU,
+                        meter.clientCpuSeconds() / count * 1e6,
+                        Metric.SERVER_RSS,
+                        meter.serverRssMebibytes()),
                 null);
     }
 

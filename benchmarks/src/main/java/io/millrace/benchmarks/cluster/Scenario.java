@@ -40,7 +40,10 @@ enum Scenario {
         List<SystemUnderTest> systems() {
             if (this == QUEUES) {
                 return List.of(
-                        SystemUnderTest.MILLRACE, SystemUnderTest.MILLRACE_KAFKA, SystemUnderTest.KAFKA, SystemUnderTest.NATS);
+                        SystemUnderTest.MILLRACE,
+                        SystemUnderTest.MILLRACE_KAFKA,
+                        SystemUnderTest.KAFKA,
+                        SystemUnderTest.NATS);
             }
             return Stream.of(SystemUnderTest.values())
                     .filter(system ->

@@ -230,9 +230,14 @@ public record Apis(
                         settings.partition().fetchBytesMax(),
                         executor),
                 new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
-                new SchedulerApi(access, backend.quotas().produce(), backend.topics(),
-                        new ScheduleValidator(backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax()),
-                        backend.schedulers(), timeouts),
+                new SchedulerApi(
+                        access,
+                        backend.quotas().produce(),
+                        backend.topics(),
+                        new ScheduleValidator(
+                                backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax()),
+                        backend.schedulers(),
+                        timeouts),
                 groups,
                 new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
                 new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),
@@ -241,7 +246,8 @@ public record Apis(
                 QueueApis.create(new ShareBackend(
                         access,
                         backend.topics(),
-                        new ShareCoordinatorClient(backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
+                        new ShareCoordinatorClient(
+                                backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
                         backend.reader(),
                         backend.quotas().fetch(),
                         timeouts,

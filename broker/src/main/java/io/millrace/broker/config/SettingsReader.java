@@ -117,7 +117,10 @@ final class SettingsReader {
                                 "transactions.id-expiration", Duration.ofMinutes(1), Duration.ofDays(3650)),
                         config.durationBetween(
                                 "transactions.orphan-check-interval", Duration.ofMillis(10), Duration.ofHours(1))),
-                new BrokerSettings.Scheduling(config.intBetween("scheduler.max-pending", 1, 100_000_000), config.durationBetween("scheduler.cleanup-interval", Duration.ofMillis(100), Duration.ofHours(1))),
+                new BrokerSettings.Scheduling(
+                        config.intBetween("scheduler.max-pending", 1, 100_000_000),
+                        config.durationBetween(
+                                "scheduler.cleanup-interval", Duration.ofMillis(100), Duration.ofHours(1))),
                 leaderBalance(),
                 config.flag("follower-read"),
                 config.intBetween("metrics.topics-max", 0, 100_000),

@@ -81,8 +81,8 @@ public final class FilterScan {
                     CelFunctionBinding.from("matches", String.class, String.class, this::matches));
         }
         try {
-            Object outcome = program.executable()
-                    .trace(variables, functions, (node, value) -> onStep(program, node, value));
+            Object outcome =
+                    program.executable().trace(variables, functions, (node, value) -> onStep(program, node, value));
             if (outcome instanceof Boolean matches) {
                 return matches ? Result.MATCH : Result.NO_MATCH;
             }

@@ -51,6 +51,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
 
     /** The largest segment of the scheduler's payloads, which are not replayed. */
     public static final long PAYLOAD_SEGMENT_BYTES = 64 << 20;
+
     private static final int METADATA_PROPOSALS_MAX = 1_000;
     /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
     private static final int METADATA_SEGMENTS = 4;
@@ -138,7 +139,8 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
      * coordinator reads all of it.
      */
     private static ReplicaContext contextOf(TopicMetadata topic, ReplicaContext context) {
-        long segmentBytesMax = topic.name().equals(TopicName.SCHEDULER_PAYLOADS) ? PAYLOAD_SEGMENT_BYTES : GROUPS_SEGMENT_BYTES;
+        long segmentBytesMax =
+                topic.name().equals(TopicName.SCHEDULER_PAYLOADS) ? PAYLOAD_SEGMENT_BYTES : GROUPS_SEGMENT_BYTES;
         return TopicName.isInternal(topic.name())
                 ? context.withLog(context.log()
                         .withSegmentBytes(
@@ -158,7 +160,9 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         && topic.createdAt(id.partition()) > directory.registeredAt(),
                 otherReplicaCount(topic, id),
                 // A lost decision could leave a transaction committed in only some of its partitions.
-                topic.hasInternalName() && !topic.name().equals(TopicName.GROUPS) ? FlushPolicy.COMMIT : topicSettings.flush(),
+                topic.hasInternalName() && !topic.name().equals(TopicName.GROUPS)
+                        ? FlushPolicy.COMMIT
+                        : topicSettings.flush(),
                 retention(topicSettings),
                 topicSettings.minInSyncReplicas(),
                 topicSettings

@@ -20,9 +20,8 @@ class RecordFilterTest {
     private static final String ORDER =
             """
             {"amount": 100.5, "id": 9007199254740993, "note": null, "items": [{"sku": "a", "count": 2}]}""";
-    private static final String LARGE =
-            "{\"text\": \"%s\", \"time\": \"%s\", \"list\": [%s0]}"
-                    .formatted("a".repeat(500_000), "0s".repeat(100_000), "0,".repeat(1_000));
+    private static final String LARGE = "{\"text\": \"%s\", \"time\": \"%s\", \"list\": [%s0]}"
+            .formatted("a".repeat(500_000), "0s".repeat(100_000), "0,".repeat(1_000));
 
     private static Result test(String expression, String value) {
         List<Header> headers = List.of(
@@ -135,8 +134,7 @@ class RecordFilterTest {
     private static void assertInvalid(String expression, String problem) {
         assertThatThrownBy(() -> RecordFilter.compile(expression))
                 .isInstanceOfSatisfying(
-                        ApiException.class,
-                        e -> assertThat(((ApiError.InvalidRequest) e.error()).problem())
+                        ApiException.class, e -> assertThat(((ApiError.InvalidRequest) e.error()).problem())
                                 .contains(problem));
     }
 }

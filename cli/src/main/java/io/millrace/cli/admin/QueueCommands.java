@@ -111,7 +111,8 @@ public final class QueueCommands extends CommandGroup {
                         String.join(",", member.topics()),
                         Text.printable(member.clientId()));
             }
-            return Text.printable(group.name()) + ": " + Text.count(group.members().size(), "member", "members")
+            return Text.printable(group.name()) + ": "
+                    + Text.count(group.members().size(), "member", "members")
                     + ", coordinator " + group.coordinator()
                     + (group.paused() ? ", paused by its circuit breaker" : "") + "\n\n"
                     + (group.partitions().isEmpty() ? "" : partitions + "\n")
@@ -135,7 +136,10 @@ public final class QueueCommands extends CommandGroup {
                 out.writeStringField("memberId", member.memberId());
                 out.writeStringField("clientId", member.clientId());
                 out.writeFieldName("topics");
-                out.writeArray(member.topics().toArray(String[]::new), 0, member.topics().size());
+                out.writeArray(
+                        member.topics().toArray(String[]::new),
+                        0,
+                        member.topics().size());
                 out.writeNumberField("leased", member.leased());
                 out.writeEndObject();
             }

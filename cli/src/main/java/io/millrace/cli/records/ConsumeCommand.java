@@ -363,7 +363,9 @@ public final class ConsumeCommand implements Runnable {
         @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are queued.
         private void fetch(PartitionCursor cursor) {
             cursor.reader
-                    .fetch(cursor.nextOffset, FETCH.withIsolationLevel(isolation).withFilter(filter))
+                    .fetch(
+                            cursor.nextOffset,
+                            FETCH.withIsolationLevel(isolation).withFilter(filter))
                     .whenComplete((fetched, thrown) -> results.add(new FetchResult(cursor, fetched, thrown)));
         }
 

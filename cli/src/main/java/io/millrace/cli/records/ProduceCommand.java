@@ -117,9 +117,10 @@ public final class ProduceCommand implements Callable<Integer> {
             names = "--delay",
             paramLabel = "DURATION",
             converter = ConnectionOptions.DurationOrZeroConverter.class,
-            description = "Deliver the records after this time, such as 30s, 10m, 2h or 7d. Prints the id of each record"
-                    + " for 'millrace scheduled' instead of the progress and the summary. The records are sent with"
-                    + " gRPC and without compression.")
+            description =
+                    "Deliver the records after this time, such as 30s, 10m, 2h or 7d. Prints the id of each record"
+                            + " for 'millrace scheduled' instead of the progress and the summary. The records are sent with"
+                            + " gRPC and without compression.")
     private Duration delay;
 
     @Nullable @Option(
@@ -227,7 +228,9 @@ public final class ProduceCommand implements Callable<Integer> {
 
     private @Nullable Instant deliveryTime() {
         try {
-            return deliverAt == null ? null : Instant.ofEpochMilli(StartOffset.atTime(deliverAt).number());
+            return deliverAt == null
+                    ? null
+                    : Instant.ofEpochMilli(StartOffset.atTime(deliverAt).number());
         } catch (IllegalArgumentException | ArithmeticException e) {
             throw new ParameterException(spec.commandLine(), "--deliver-at: " + e.getMessage(), e);
         }

@@ -106,9 +106,11 @@ public final class ScheduledCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             ScheduledMessage found = client.scheduler().describe(id, !noRecord);
-            console.print(json
-                    ? Json.line(out -> write(out, found))
-                    : table(List.of(found)) + found.record().map(Show::text).orElse(""));
+            console.print(
+                    json
+                            ? Json.line(out -> write(out, found))
+                            : table(List.of(found))
+                                    + found.record().map(Show::text).orElse(""));
         }
 
         private static String text(ProducerRecord record) {

@@ -68,7 +68,8 @@ final class ScheduledLines {
             return;
         }
         try {
-            console.report(schedule.apply(batch).join().stream().map(this::format).collect(Collectors.joining()));
+            console.report(
+                    schedule.apply(batch).join().stream().map(this::format).collect(Collectors.joining()));
             scheduled += batch.size();
         } catch (CompletionException e) {
             if (e.getCause() instanceof MillraceException failure) {

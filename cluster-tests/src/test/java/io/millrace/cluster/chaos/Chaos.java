@@ -125,7 +125,8 @@ final class Chaos implements AutoCloseable {
      * @param transactions whether transactional clients also run
      * @param queues whether a share group, delayed messages and a route also run
      */
-    boolean run(int recordsPerSecond, long millis, boolean kafka, boolean transactions, boolean queues) throws Exception {
+    boolean run(int recordsPerSecond, long millis, boolean kafka, boolean transactions, boolean queues)
+            throws Exception {
         log("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
         if (caFile.isPresent()) {
@@ -404,8 +405,8 @@ final class Chaos implements AutoCloseable {
         if (problems > 0 || !group) {
             System.out.println("VERDICT: BROKEN, in " + problems + " partitions" + (group ? "" : ", and in the group"));
         } else if (!clientProblems.isEmpty()) {
-            System.out.println(
-                    "VERDICT: BROKEN, " + clientProblems.size() + " problems with Kafka's clients, transactions or queues");
+            System.out.println("VERDICT: BROKEN, " + clientProblems.size()
+                    + " problems with Kafka's clients, transactions or queues");
             return false;
         } else if (exits.containsKey(EXIT_OUT_OF_MEMORY)) {
             System.out.println("VERDICT: BROKEN, a broker ran out of memory");

@@ -46,7 +46,8 @@ final class QueueAudit {
             if (!isDead && all.stream().noneMatch(Delivery::acknowledged)) {
                 problems.add("neither acknowledged nor dead-lettered: " + job);
             }
-            for (Delivery ack : confirmed.stream().filter(Delivery::acknowledged).toList()) {
+            for (Delivery ack :
+                    confirmed.stream().filter(Delivery::acknowledged).toList()) {
                 if (isDead) {
                     problems.add("acknowledged and dead-lettered: " + job);
                 }

@@ -92,7 +92,9 @@ final class QueueLoad implements AutoCloseable {
     void awaitRunning() {
         await(
                 "a job is delivered, routed and dead-lettered, and a delayed message arrives",
-                () -> !arrivals.isEmpty() && !read(ROUTED).isEmpty() && !read(JOBS + ".dlq").isEmpty());
+                () -> !arrivals.isEmpty()
+                        && !read(ROUTED).isEmpty()
+                        && !read(JOBS + ".dlq").isEmpty());
         if (!problems.isEmpty()) {
             throw new AssertionError(problems.toString());
         }
@@ -213,7 +215,8 @@ final class QueueLoad implements AutoCloseable {
             try {
                 FetchedRecords fetched = fetch(DELAYED, 0, delayedPosition);
                 long now = System.currentTimeMillis();
-                fetched.records().forEach(each -> arrivals.add(new Arrival(number(each.value()), number(each.key()), now)));
+                fetched.records()
+                        .forEach(each -> arrivals.add(new Arrival(number(each.value()), number(each.key()), now)));
                 delayedPosition = fetched.nextOffset();
             } catch (CompletionException | MillraceException e) {
                 pause(); // a lasting failure keeps the reader from reaching the end
@@ -237,7 +240,9 @@ final class QueueLoad implements AutoCloseable {
     }
 
     private FetchedRecords fetch(String topic, int partition, long offset) {
-        return client.reader(topic, partition).fetch(offset, FetchOptions.DEFAULT).join();
+        return client.reader(topic, partition)
+                .fetch(offset, FetchOptions.DEFAULT)
+                .join();
     }
 
     /** Reports a timeout as a problem, so that the audit still runs and names the affected messages. */

@@ -1,8 +1,5 @@
 package io.millrace.controller.metadata;
 
-import java.util.function.LongPredicate;
-import java.util.stream.Collectors;
-
 import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -15,6 +12,8 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
 
 /**
  * The cluster metadata after the log entry {@code appliedIndex}. It is an immutable value, and equal on all replicas

@@ -16,7 +16,8 @@ class InternalProducerStateTest {
     private final ProducerState state = new ProducerState(Optional.empty());
 
     private WriteVerdict propose(int epoch, int records) {
-        return state.propose(Optional.of(new ProducerBatch(INTERNAL, (short) epoch, 0, records)), records, List.of(), 0, 0);
+        return state.propose(
+                Optional.of(new ProducerBatch(INTERNAL, (short) epoch, 0, records)), records, List.of(), 0, 0);
     }
 
     @ParameterizedTest
@@ -24,8 +25,9 @@ class InternalProducerStateTest {
     void retryOfAnySizeWaitsForTheCommitOfTheOriginal(int epoch, int records) {
         propose(5, 3);
 
-        assertThat(propose(epoch, records)).isInstanceOfSatisfying(
-                WriteVerdict.AlreadyWritten.class, it -> assertThat(it.awaitedOffset()).isEqualTo(Long.MAX_VALUE));
+        assertThat(propose(epoch, records))
+                .isInstanceOfSatisfying(WriteVerdict.AlreadyWritten.class, it -> assertThat(it.awaitedOffset())
+                        .isEqualTo(Long.MAX_VALUE));
         state.abandonProposed();
         assertThat(propose(epoch, records)).isInstanceOf(WriteVerdict.Append.class);
     }
@@ -43,7 +45,8 @@ class InternalProducerStateTest {
         append(original, INTERNAL, INTERNAL + 1, 1, 2, 3, 4);
         assertThat(original.entries()).containsOnlyKeys(INTERNAL, INTERNAL + 1, 3L, 4L);
 
-        for (ProducerTable table : List.of(original, original.committedCopy(), ProducerTable.fromBytes(original.toBytes(), 4))) {
+        for (ProducerTable table :
+                List.of(original, original.committedCopy(), ProducerTable.fromBytes(original.toBytes(), 4))) {
             append(table, INTERNAL + 2);
             assertThat(table.entries()).containsOnlyKeys(INTERNAL + 1, INTERNAL + 2, 3L, 4L);
         }

@@ -26,7 +26,8 @@ public final class ConsumeApi {
     private final GroupApi groups;
     private final FetchApi fetch;
     private final ExceptionMapper errors;
-    private final OpenStreams streams = new OpenStreams("Consume", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM);
+    private final OpenStreams streams =
+            new OpenStreams("Consume", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM);
 
     public ConsumeApi(TopicLookup topics, GroupApi groups, FetchApi fetch, ExceptionMapper errors) {
         this.topics = topics;

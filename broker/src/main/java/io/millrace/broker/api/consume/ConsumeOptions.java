@@ -63,7 +63,13 @@ record ConsumeOptions(
                 .build();
         boolean startsAtLatest = request.getStart() == SubscribePartition.End.LATEST;
         return new ConsumeOptions(
-                request.getGroup(), subscription, startsAtLatest, request.getIsolation(), request.getFilter(), records, timeoutMillis);
+                request.getGroup(),
+                subscription,
+                startsAtLatest,
+                request.getIsolation(),
+                request.getFilter(),
+                records,
+                timeoutMillis);
     }
 
     private static int inRange(String field, int requested, int defaultValue, int min, int max) {

@@ -355,7 +355,8 @@ public final class FetchApi {
             if (denial != null) {
                 throw denial.asException();
             }
-            PartitionTarget target = topics.partition(topics.readableTopic(requested.getTopic()), requested.getPartition());
+            PartitionTarget target =
+                    topics.partition(topics.readableTopic(requested.getTopic()), requested.getPartition());
             return new MultiPartitionFetch.FetchSpec(
                     requested.getTopic(), requested.getPartition(), requested.getOffset(), maxBytes, target, null);
         } catch (ApiException e) {

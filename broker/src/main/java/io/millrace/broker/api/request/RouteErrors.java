@@ -17,11 +17,13 @@ final class RouteErrors {
     static Optional<ErrorDescription> describe(ApiError apiError) {
         if (apiError instanceof ApiError.UnknownRoute f) {
             String message = "route '" + escape(f.route()) + "' does not exist";
-            return Optional.of(description(Code.NOT_FOUND, ErrorReason.UNKNOWN_ROUTE, message).with("route", f.route()));
+            return Optional.of(description(Code.NOT_FOUND, ErrorReason.UNKNOWN_ROUTE, message)
+                    .with("route", f.route()));
         } else if (apiError instanceof ApiError.RouteAlreadyExists f) {
-            String message = "route '" + escape(f.route()) + "' exists with other topics or another filter; delete it first";
-            return Optional.of(
-                    description(Code.ALREADY_EXISTS, ErrorReason.ROUTE_ALREADY_EXISTS, message).with("route", f.route()));
+            String message =
+                    "route '" + escape(f.route()) + "' exists with other topics or another filter; delete it first";
+            return Optional.of(description(Code.ALREADY_EXISTS, ErrorReason.ROUTE_ALREADY_EXISTS, message)
+                    .with("route", f.route()));
         }
         return Optional.empty();
     }

@@ -61,7 +61,9 @@ public final class RouteApi {
         access.require(caller, Operation.READ, Resource.topic(request.getSourceTopic()));
         access.require(caller, Operation.WRITE, target);
         return access.audited(
-                        caller, target, "create-route",
+                        caller,
+                        target,
+                        "create-route",
                         Map.of("route", request.getName(), "source", request.getSourceTopic()),
                         () -> create(request, deadline(caller)))
                 .thenApply(RouteApi::toProto);
@@ -75,10 +77,16 @@ public final class RouteApi {
         TopicMetadata source = userTopic("source_topic", request.getSourceTopic());
         TopicMetadata target = userTopic("target_topic", request.getTargetTopic());
         RouteDefinition route = new RouteDefinition(
-                request.getName(), UUID.randomUUID().toString(), source.name(), source.id(), target.name(), target.id(),
+                request.getName(),
+                UUID.randomUUID().toString(),
+                source.name(),
+                source.id(),
+                target.name(),
+                target.id(),
                 request.getFilter());
         return CompletableFuture.supplyAsync(() -> RecordFilter.compile(route.filter()), executor)
-                .thenCompose(valid -> coordinator.create(route, source.partitionCount(), request.getFromBeginning(), deadline));
+                .thenCompose(valid ->
+                        coordinator.create(route, source.partitionCount(), request.getFromBeginning(), deadline));
     }
 
     private TopicMetadata userTopic(String field, String name) {
@@ -91,7 +99,8 @@ public final class RouteApi {
     public CompletionStage<ListRoutesResponse> listRoutes(RequestContext caller) {
         return coordinator.list(deadline(caller)).thenApply(routes -> ListRoutesResponse.newBuilder()
                 .addAllRoutes(routes.stream()
-                        .filter(it -> Stream.of(it.route().source(), it.route().target()).allMatch(access.visibleTopics(caller)))
+                        .filter(it -> Stream.of(it.route().source(), it.route().target())
+                                .allMatch(access.visibleTopics(caller)))
                         .map(RouteApi::toProto)
                         .toList())
                 .build());
@@ -116,12 +125,17 @@ public final class RouteApi {
 
     /** The command names the id of the authorized route, so it cannot affect one that has replaced it since. */
     private CompletionStage<Route> change(
-            RouteRequest request, RequestContext caller, String action, Function<RouteDefinition, RouteCommand> command) {
+            RouteRequest request,
+            RequestContext caller,
+            String action,
+            Function<RouteDefinition, RouteCommand> command) {
         long deadline = deadline(caller);
         return find(request.getName(), caller, Operation.READ, Operation.WRITE, deadline)
                 .thenApply(RouteReply.Summary::route)
                 .thenCompose(route -> access.audited(
-                        caller, Resource.topic(route.target()), action,
+                        caller,
+                        Resource.topic(route.target()),
+                        action,
                         Map.of("route", route.name(), "source", route.source()),
                         () -> coordinator.change(command.apply(route), deadline)))
                 .thenApply(RouteApi::toProto);
@@ -172,7 +186,10 @@ public final class RouteApi {
                 .setExpiredRecords(summary.counts().expired())
                 .setError(summary.error());
         for (RouteReply.PartitionLag it : summary.partitions()) {
-            route.addPartitionsBuilder().setPartition(it.partition()).setOffset(it.offset()).setLag(it.lag());
+            route.addPartitionsBuilder()
+                    .setPartition(it.partition())
+                    .setOffset(it.offset())
+                    .setLag(it.lag());
         }
         return route.build();
     }

@@ -48,12 +48,15 @@ public final class ScheduleValidator {
     List<SchedulerClient.Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
         check(!topic.hasInternalName(), "topic", "clients cannot write to internal topics");
         checkRange("the number of messages", messages.size(), 1, MESSAGES_MAX);
-        long totalBytes = messages.stream().mapToLong(message -> message.getRecord().getSerializedSize()).sum();
+        long totalBytes = messages.stream()
+                .mapToLong(message -> message.getRecord().getSerializedSize())
+                .sum();
         if (totalBytes > requestBytesMax) {
             throw new ApiError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
         }
         TopicSettings settings = TopicSettings.of(topic.settings());
-        int bytesMax = Math.min(messageBytesMax.getAsInt(), settings.messageBytesMax().orElse(Integer.MAX_VALUE));
+        int bytesMax =
+                Math.min(messageBytesMax.getAsInt(), settings.messageBytesMax().orElse(Integer.MAX_VALUE));
         int keylessPartition = ThreadLocalRandom.current().nextInt(topic.partitionCount());
         List<SchedulerClient.Submission> valid = new ArrayList<>();
         for (DelayedMessage message : messages) {
@@ -62,7 +65,10 @@ public final class ScheduleValidator {
             check(message.hasRecord(), "record", "is required");
             StoredRecord record = stored(message.getRecord());
             Bytes key = record.key();
-            check(key != null || !settings.isCompacted(), "record.key", "is required, because the topic's cleanup.policy includes compact");
+            check(
+                    key != null || !settings.isCompacted(),
+                    "record.key",
+                    "is required, because the topic's cleanup.policy includes compact");
             long sizeBytes = RecordBatchBuilder.sizeOfBatchOf(key, record.value(), record.headers());
             if (sizeBytes > bytesMax) {
                 throw new ApiError.MessageTooLarge("record " + valid.size(), sizeBytes, bytesMax).asException();
@@ -78,10 +84,20 @@ public final class ScheduleValidator {
     }
 
     static IndexEntry.Half half(PrepareMessageRequest request) {
-        int nameLengthMax = TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
-        check(request.getTopic().length() <= nameLengthMax, "topic", "must have at most " + nameLengthMax + " characters, so that it can have a dead-letter topic");
-        int intervalMillis = request.getCheckIntervalMillis() == 0 ? CHECK_INTERVAL_MILLIS_DEFAULT : request.getCheckIntervalMillis();
-        checkRange("check_interval_millis", Integer.toUnsignedLong(intervalMillis), CHECK_INTERVAL_MILLIS_MIN, CHECK_INTERVAL_MILLIS_MAX);
+        int nameLengthMax =
+                TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
+        check(
+                request.getTopic().length() <= nameLengthMax,
+                "topic",
+                "must have at most " + nameLengthMax + " characters, so that it can have a dead-letter topic");
+        int intervalMillis = request.getCheckIntervalMillis() == 0
+                ? CHECK_INTERVAL_MILLIS_DEFAULT
+                : request.getCheckIntervalMillis();
+        checkRange(
+                "check_interval_millis",
+                Integer.toUnsignedLong(intervalMillis),
+                CHECK_INTERVAL_MILLIS_MIN,
+                CHECK_INTERVAL_MILLIS_MAX);
         return new IndexEntry.Half(request.getProducerGroup(), intervalMillis, 0);
     }
 
@@ -93,11 +109,14 @@ public final class ScheduleValidator {
         }
         CRC32C content = new CRC32C();
         content.update(request.toByteArray());
-        return UUID.nameUUIDFromBytes((topic.id() + "/" + content.getValue() + "/" + requestId).getBytes(StandardCharsets.UTF_8));
+        return UUID.nameUUIDFromBytes(
+                (topic.id() + "/" + content.getValue() + "/" + requestId).getBytes(StandardCharsets.UTF_8));
     }
 
     private static StoredRecord stored(Record record) {
-        return new StoredRecord(0, RecordBatch.NO_TIMESTAMP,
+        return new StoredRecord(
+                0,
+                RecordBatch.NO_TIMESTAMP,
                 record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null,
                 record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null,
                 record.getHeadersList().stream()

@@ -55,7 +55,13 @@ public final class SchedulerApi {
     private final RequestTimeouts timeouts;
 
     /** @param quota the produce quota, which is charged when a message is stored */
-    public SchedulerApi(AccessControl access, RateQuota quota, TopicLookup topics, ScheduleValidator validator, SchedulerClient schedulers, RequestTimeouts timeouts) {
+    public SchedulerApi(
+            AccessControl access,
+            RateQuota quota,
+            TopicLookup topics,
+            ScheduleValidator validator,
+            SchedulerClient schedulers,
+            RequestTimeouts timeouts) {
         this.access = access;
         this.quota = quota;
         this.topics = topics;
@@ -64,21 +70,25 @@ public final class SchedulerApi {
         this.timeouts = timeouts;
     }
 
-    public CompletionStage<ScheduleMessagesResponse> scheduleMessages(ScheduleMessagesRequest request, RequestContext caller) {
+    public CompletionStage<ScheduleMessagesResponse> scheduleMessages(
+            ScheduleMessagesRequest request, RequestContext caller) {
         TopicMetadata topic = authorized(caller, Operation.WRITE, request.getTopic());
         List<SchedulerClient.Submission> messages = validator.validate(topic, request.getMessagesList());
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         charge(caller, request.getSerializedSize());
-        return schedulers.store(topic, key, messages, Optional.empty(), timeouts.timeoutMillis(caller)).thenApply(stored -> {
-            ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
-            long id = stored.firstId();
-            for (SchedulerClient.Submission message : messages) {
-                response.addReceiptsBuilder()
-                        .setId(new ScheduledId(topic.name(), id++).toString())
-                        .setDeliverAtMillis(message.millis() + (message.relative() ? stored.acceptedMillis() : 0));
-            }
-            return response.build();
-        });
+        return schedulers
+                .store(topic, key, messages, Optional.empty(), timeouts.timeoutMillis(caller))
+                .thenApply(stored -> {
+                    ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
+                    long id = stored.firstId();
+                    for (SchedulerClient.Submission message : messages) {
+                        response.addReceiptsBuilder()
+                                .setId(new ScheduledId(topic.name(), id++).toString())
+                                .setDeliverAtMillis(
+                                        message.millis() + (message.relative() ? stored.acceptedMillis() : 0));
+                    }
+                    return response.build();
+                });
     }
 
     public CompletionStage<ScheduledMessage> prepareMessage(PrepareMessageRequest request, RequestContext caller) {
@@ -95,7 +105,8 @@ public final class SchedulerApi {
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         charge(caller, request.getSerializedSize());
         // The message is looked up, because a check may have decided it if this request is a retry.
-        return schedulers.store(topic, key, messages, Optional.of(half), timeouts.timeoutMillis(caller))
+        return schedulers
+                .store(topic, key, messages, Optional.of(half), timeouts.timeoutMillis(caller))
                 .thenCompose(stored -> call(topic, stored.firstId(), SchedulerCommand.Describe::new, caller))
                 .thenApply(entry -> message(topic, entry).build());
     }
@@ -104,7 +115,8 @@ public final class SchedulerApi {
         return byId(request.getId(), Operation.WRITE, SchedulerCommand.Commit::new, caller);
     }
 
-    public CompletionStage<ScheduledMessage> cancelScheduledMessage(CancelScheduledMessageRequest request, RequestContext caller) {
+    public CompletionStage<ScheduledMessage> cancelScheduledMessage(
+            CancelScheduledMessageRequest request, RequestContext caller) {
         return byId(request.getId(), Operation.WRITE, SchedulerCommand.Cancel::new, caller);
     }
 
@@ -114,7 +126,8 @@ public final class SchedulerApi {
     }
 
     /** @param account is charged for the record until the caller closes it */
-    public CompletionStage<ScheduledMessage> describeScheduledMessage(DescribeScheduledMessageRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
+    public CompletionStage<ScheduledMessage> describeScheduledMessage(
+            DescribeScheduledMessageRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
         if (!request.getIncludeRecord()) {
             return describe(request.getId(), caller);
         }
@@ -125,12 +138,14 @@ public final class SchedulerApi {
                 .thenApply(messages -> messages.get(0));
     }
 
-    public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(ListScheduledMessagesRequest request, RequestContext caller) {
+    public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(
+            ListScheduledMessagesRequest request, RequestContext caller) {
         TopicMetadata topic = authorized(caller, Operation.DESCRIBE, request.getTopic());
         ScheduleValidator.checkRange("page_size", request.getPageSize(), 0, PAGE_SIZE_MAX);
         int pageSize = request.getPageSize() == 0 ? PAGE_SIZE_DEFAULT : request.getPageSize();
         String token = request.getPageToken();
-        long afterId = token.isEmpty() ? 0 : ScheduledId.parse("page_token", token).number();
+        long afterId =
+                token.isEmpty() ? 0 : ScheduledId.parse("page_token", token).number();
         SchedulerCommand command = new SchedulerCommand.ListMessages(topic.id(), afterId, pageSize + 1);
         return schedulers.find(topic, command, timeouts.timeoutMillis(caller)).thenApply(found -> {
             var response = ListScheduledMessagesResponse.newBuilder().setTotal(found.total());
@@ -143,18 +158,28 @@ public final class SchedulerApi {
     }
 
     /** @param account is charged for the records; once it is closed, the checks are left to the other members */
-    public CompletionStage<PollMessageChecksResponse> pollMessageChecks(PollMessageChecksRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
+    public CompletionStage<PollMessageChecksResponse> pollMessageChecks(
+            PollMessageChecksRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
         String group = request.getProducerGroup();
         TopicMetadata topic = authorizedProducer(caller, request.getTopic(), group);
-        long waitMillis = Math.min(Integer.toUnsignedLong(request.getMaxWaitMillis()), SchedulerStateMachine.WAIT_MILLIS_MAX);
-        return schedulers.awaitChecks(topic, group, waitMillis, timeouts.timeoutMillis(caller, waitMillis))
+        long waitMillis =
+                Math.min(Integer.toUnsignedLong(request.getMaxWaitMillis()), SchedulerStateMachine.WAIT_MILLIS_MAX);
+        return schedulers
+                .awaitChecks(topic, group, waitMillis, timeouts.timeoutMillis(caller, waitMillis))
                 .thenCompose(ended -> account.isClosed()
                         ? CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0))
-                        : schedulers.find(topic, new SchedulerCommand.TakeChecks(topic.id(), group), timeouts.timeoutMillis(caller)))
+                        : schedulers.find(
+                                topic,
+                                new SchedulerCommand.TakeChecks(topic.id(), group),
+                                timeouts.timeoutMillis(caller)))
                 .thenCompose(found -> {
- authorizedProducer(caller, topic.name(), group); // the rights may have ended during the wait
- return withRecords(topic, found.entries(), account);}).thenApply(messages -> PollMessageChecksResponse.newBuilder()
-                        .addAllMessages(messages.stream().filter(ScheduledMessage::hasRecord).toList())
+                    authorizedProducer(caller, topic.name(), group); // the rights may have ended during the wait
+                    return withRecords(topic, found.entries(), account);
+                })
+                .thenApply(messages -> PollMessageChecksResponse.newBuilder()
+                        .addAllMessages(messages.stream()
+                                .filter(ScheduledMessage::hasRecord)
+                                .toList())
                         .build());
     }
 
@@ -181,26 +206,35 @@ public final class SchedulerApi {
         }
     }
 
-    private CompletionStage<ScheduledMessage> byId(String text, Operation operation, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
+    private CompletionStage<ScheduledMessage> byId(
+            String text, Operation operation, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
         ScheduledId id = authorizedId(caller, operation, text);
         TopicMetadata topic = topics.topic(id.topic());
-        return call(topic, id.number(), command, caller).thenApply(entry -> message(topic, entry).build());
+        return call(topic, id.number(), command, caller)
+                .thenApply(entry -> message(topic, entry).build());
     }
 
     /** @param command creates the command from the ids of the topic and the message */
-    private CompletionStage<IndexEntry> call(TopicMetadata topic, long id, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
-        return schedulers.find(topic, command.apply(topic.id(), id), timeouts.timeoutMillis(caller)).thenApply(found -> {
-            if (found.entries().isEmpty()) {
-                throw new ApiError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString()).asException();
-            }
-            return found.entries().get(0);
-        });
+    private CompletionStage<IndexEntry> call(
+            TopicMetadata topic, long id, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
+        return schedulers
+                .find(topic, command.apply(topic.id(), id), timeouts.timeoutMillis(caller))
+                .thenApply(found -> {
+                    if (found.entries().isEmpty()) {
+                        throw new ApiError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString())
+                                .asException();
+                    }
+                    return found.entries().get(0);
+                });
     }
 
-    private CompletionStage<List<ScheduledMessage>> withRecords(TopicMetadata topic, List<IndexEntry> entries, ResponseMemoryPool.Account account) {
-        List<IndexEntry> unfinished = entries.stream().filter(entry -> !entry.status().isFinished()).toList();
+    private CompletionStage<List<ScheduledMessage>> withRecords(
+            TopicMetadata topic, List<IndexEntry> entries, ResponseMemoryPool.Account account) {
+        List<IndexEntry> unfinished =
+                entries.stream().filter(entry -> !entry.status().isFinished()).toList();
         if (!unfinished.isEmpty()) {
-            account.newReservation().resize(unfinished.stream().mapToLong(IndexEntry::sizeBytes).sum());
+            account.newReservation()
+                    .resize(unfinished.stream().mapToLong(IndexEntry::sizeBytes).sum());
         }
         return schedulers.read(topic, unfinished).thenApply(records -> entries.stream()
                 .map(entry -> {
@@ -219,7 +253,8 @@ public final class SchedulerApi {
                 .setState(state(entry.status()))
                 .setDeliverAtMillis(entry.dueMillis())
                 .setSizeBytes(entry.sizeBytes());
-        entry.half().ifPresent(half -> message.setProducerGroup(half.producerGroup()).setChecks(half.checks()));
+        entry.half().ifPresent(half -> message.setProducerGroup(half.producerGroup())
+                .setChecks(half.checks()));
         return message;
     }
 

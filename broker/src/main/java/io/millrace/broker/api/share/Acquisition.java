@@ -1,7 +1,5 @@
 package io.millrace.broker.api.share;
 
-import io.millrace.broker.error.ApiException;
-
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.share.MessageReader;
@@ -13,6 +11,7 @@ import io.millrace.broker.coordinator.share.state.ShareReply;
 import io.millrace.broker.coordinator.share.state.ShareReply.Lease;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -110,25 +109,28 @@ final class Acquisition {
                 bytesMax);
         return backend.coordinators()
                 .acquire(command, waitMillis, deadlineMillis)
-                .thenCompose(acquired -> acquired.runs().isEmpty()
-                        ? CompletableFuture.completedFuture(List.of())
-                        : read(acquired));
+                .thenCompose(acquired ->
+                        acquired.runs().isEmpty() ? CompletableFuture.completedFuture(List.of()) : read(acquired));
     }
 
     private CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
         int bytesMax = Math.max(READ_BYTES_MIN, acquired.sizeBytes());
         return CompletableFuture.completedFuture(acquired.leases())
-                .thenComposeAsync(leases -> {
-                    memory.resize(bytesMax);
-                    return new MessageReader(backend.reader()).read(leases.stream().map(Lease::location).toList(), bytesMax);
-                }, backend.executor())
+                .thenComposeAsync(
+                        leases -> {
+                            memory.resize(bytesMax);
+                            return new MessageReader(backend.reader())
+                                    .read(leases.stream().map(Lease::location).toList(), bytesMax);
+                        },
+                        backend.executor())
                 .thenApply(records -> {
                     admit(records.values());
                     return deliveries(acquired, records);
                 })
                 .whenComplete((deliveries, thrown) -> {
                     if (thrown != null) {
-                        boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known && known.error() instanceof ApiError.RequestTimedOut;
+                        boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known
+                                && known.error() instanceof ApiError.RequestTimedOut;
                         endLeases(backend, member, acquired.leases(), unreadable ? Action.UNREADABLE : Action.RETURN);
                     }
                 });
@@ -157,7 +159,8 @@ final class Acquisition {
         }
     }
 
-    private List<Delivery> deliveries(ShareReply.Acquired acquired, Map<MessageLocation, Optional<StoredRecord>> records) {
+    private List<Delivery> deliveries(
+            ShareReply.Acquired acquired, Map<MessageLocation, Optional<StoredRecord>> records) {
         List<Lease> leases = new ArrayList<>(acquired.leases());
         leases.sort(Comparator.comparingLong(lease -> lease.location().offset()));
         Map<PartitionKey, Delivery> deliveries = new TreeMap<>();
@@ -181,7 +184,8 @@ final class Acquisition {
     }
 
     private SharedPartition targetOf(PartitionKey key) {
-        return new SharedPartition(Objects.requireNonNull(topicNames.get(key.topicId())), key.topicId(), key.partition());
+        return new SharedPartition(
+                Objects.requireNonNull(topicNames.get(key.topicId())), key.topicId(), key.partition());
     }
 
     /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */
@@ -194,7 +198,8 @@ final class Acquisition {
         List<LeaseAction> actions = new ArrayList<>();
         batches.forEach((batch, offsets) ->
                 actions.add(new LeaseAction(batch.partition(), offsets, action, batch.deliveryCount(), -1, "")));
-        long deadline = backend.nowMillis().getAsLong() + backend.timeouts().defaultTimeout().toMillis();
+        long deadline = backend.nowMillis().getAsLong()
+                + backend.timeouts().defaultTimeout().toMillis();
         var unused = backend.coordinators().settle(member.group(), member.memberId(), actions, deadline);
     }
 }

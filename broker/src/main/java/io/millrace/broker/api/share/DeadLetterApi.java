@@ -53,22 +53,32 @@ public final class DeadLetterApi {
         this.access = backend.access();
     }
 
-    public CompletionStage<ListDeadLettersResponse> listDeadLetters(ListDeadLettersRequest request, RequestContext caller) {
+    public CompletionStage<ListDeadLettersResponse> listDeadLetters(
+            ListDeadLettersRequest request, RequestContext caller) {
         requireRead(caller, DeadLetterHeaders.topicOf(request.getTopic()));
         backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
         checkTopics(List.of(request.getTopic()));
         check(Integer.toUnsignedLong(request.getLimit()) <= PAGE_SIZE_MAX, "limit", "must be at most " + PAGE_SIZE_MAX);
         check(request.getPageToken().matches("[0-9]{0,18}"), "page_token", "must be a next_page_token, or empty");
         long pageOffset = Long.parseLong("0" + request.getPageToken());
-        return backend.coordinators().describe(request.getGroup(), backend.deadline(caller)).thenCompose(group -> {
-            PartitionKey partition = deadLetterPartition(request.getTopic()).orElse(null);
-            if (partition == null) {
-                return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
-            }
-            long from = Math.max(pageOffset, group.resolvedOffsets().getOrDefault(partition.topicId(), 0L));
-            return backend.reader()
-                    .read(partition, from, SCAN_RECORDS_MAX, SCAN_BYTES_MAX, 0, read -> charged(page(request, read), caller));
-        });
+        return backend.coordinators()
+                .describe(request.getGroup(), backend.deadline(caller))
+                .thenCompose(group -> {
+                    PartitionKey partition =
+                            deadLetterPartition(request.getTopic()).orElse(null);
+                    if (partition == null) {
+                        return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
+                    }
+                    long from = Math.max(pageOffset, group.resolvedOffsets().getOrDefault(partition.topicId(), 0L));
+                    return backend.reader()
+                            .read(
+                                    partition,
+                                    from,
+                                    SCAN_RECORDS_MAX,
+                                    SCAN_BYTES_MAX,
+                                    0,
+                                    read -> charged(page(request, read), caller));
+                });
     }
 
     public CompletionStage<DeadLetter> getDeadLetter(GetDeadLetterRequest request, RequestContext caller) {
@@ -79,14 +89,20 @@ public final class DeadLetterApi {
         check(offset >= 0, "offset", "must not be negative");
         return backend.reader().readAt(target.key(), List.of(offset), 1).thenApply(read -> {
             if (read.records().isEmpty()) {
-                throw new ApiError.OffsetOutOfRange(name, target.partition(), offset, read.logStartOffset(), read.endOffset())
+                throw new ApiError.OffsetOutOfRange(
+                                name, target.partition(), offset, read.logStartOffset(), read.endOffset())
                         .asException();
             }
-            return charged(ShareConversions.toDeadLetter(target.partition(), read.records().get(0)).build(), caller);
+            return charged(
+                    ShareConversions.toDeadLetter(
+                                    target.partition(), read.records().get(0))
+                            .build(),
+                    caller);
         });
     }
 
-    public CompletionStage<RedriveDeadLettersResponse> redriveDeadLetters(RedriveDeadLettersRequest request, RequestContext caller) {
+    public CompletionStage<RedriveDeadLettersResponse> redriveDeadLetters(
+            RedriveDeadLettersRequest request, RequestContext caller) {
         requireRead(caller, request.getTopic());
         requireRead(caller, DeadLetterHeaders.topicOf(request.getTopic())); // the caller could receive its records
         return access.change(
@@ -99,7 +115,8 @@ public final class DeadLetterApi {
                 .thenApply(done -> RedriveDeadLettersResponse.getDefaultInstance());
     }
 
-    public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(PurgeDeadLettersRequest request, RequestContext caller) {
+    public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(
+            PurgeDeadLettersRequest request, RequestContext caller) {
         requireRead(caller, request.getTopic());
         return access.change(
                         caller,
@@ -121,8 +138,11 @@ public final class DeadLetterApi {
         }
         return backend.reader()
                 .offsets(partition)
-                .thenApply(log -> new ShareCommand.ResolveDeadLetters(group, topicId, partition.topicId(), log.lastStableOffset(), redrive))
-                .thenCompose(command -> backend.coordinators().resolveDeadLetters(command, deadline).thenAccept(done -> {}));
+                .thenApply(log -> new ShareCommand.ResolveDeadLetters(
+                        group, topicId, partition.topicId(), log.lastStableOffset(), redrive))
+                .thenCompose(command -> backend.coordinators()
+                        .resolveDeadLetters(command, deadline)
+                        .thenAccept(done -> {}));
     }
 
     private static ListDeadLettersResponse page(ListDeadLettersRequest request, ReadResult read) {
@@ -131,7 +151,8 @@ public final class DeadLetterApi {
         long next = read.nextOffset();
         for (StoredRecord record : read.records()) {
             DeadLetter.Builder letter = ShareConversions.toDeadLetter(0, record);
-            if (letter.getGroup().equals(request.getGroup()) && letter.getOriginalTopic().equals(request.getTopic())) {
+            if (letter.getGroup().equals(request.getGroup())
+                    && letter.getOriginalTopic().equals(request.getTopic())) {
                 if (page.getDeadLettersCount() == limit) {
                     next = record.offset();
                     break;
@@ -140,7 +161,8 @@ public final class DeadLetterApi {
                 page.addDeadLetters(letter);
             }
         }
-        return page.setNextPageToken(next < read.endOffset() ? Long.toString(next) : "").build();
+        return page.setNextPageToken(next < read.endOffset() ? Long.toString(next) : "")
+                .build();
     }
 
     /** Charges a response to the fetch quota. Throws QUOTA_EXCEEDED if that is used up. */
@@ -153,7 +175,10 @@ public final class DeadLetterApi {
     }
 
     private Optional<PartitionKey> deadLetterPartition(String topic) {
-        return backend.topics().metadata().topic(DeadLetterHeaders.topicOf(topic)).map(found -> new PartitionKey(found.id(), 0));
+        return backend.topics()
+                .metadata()
+                .topic(DeadLetterHeaders.topicOf(topic))
+                .map(found -> new PartitionKey(found.id(), 0));
     }
 
     private void requireRead(RequestContext caller, String topic) {

@@ -143,7 +143,8 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                     throw invalidSubscription("must be set in the first request, and only there");
                 } else if (request.hasSubscribe()) {
                     QueueSubscription given = request.getSubscribe();
-                    String id = given.getMemberId().isEmpty() ? UUID.randomUUID().toString() : given.getMemberId();
+                    String id =
+                            given.getMemberId().isEmpty() ? UUID.randomUUID().toString() : given.getMemberId();
                     subscriber = new ShareSubscriber(given.getGroup(), id, given.getClientId(), given.getTopicsList());
                 }
                 credits = (int) Math.min(CREDITS_MAX, credits + Integer.toUnsignedLong(request.getCredits()));

@@ -41,37 +41,51 @@ public final class ShareAdminApi {
         this.coordinators = backend.coordinators();
     }
 
-    public CompletionStage<ListShareGroupsResponse> listShareGroups(ListShareGroupsRequest request, RequestContext caller) {
-        return coordinators.list(backend.deadline(caller)).thenApplyAsync(groups -> {
-            ListShareGroupsResponse.Builder response = ListShareGroupsResponse.newBuilder();
-            for (ShareReply.GroupSummary group : groups) {
-                if (access.allows(caller, Operation.DESCRIBE, Resource.group(group.group()))) {
-                    response.addGroupsBuilder().setGroup(group.group()).setMembers(group.members()).setPaused(group.paused());
-                }
-            }
-            return response.build();
-        }, backend.executor());
+    public CompletionStage<ListShareGroupsResponse> listShareGroups(
+            ListShareGroupsRequest request, RequestContext caller) {
+        return coordinators
+                .list(backend.deadline(caller))
+                .thenApplyAsync(
+                        groups -> {
+                            ListShareGroupsResponse.Builder response = ListShareGroupsResponse.newBuilder();
+                            for (ShareReply.GroupSummary group : groups) {
+                                if (access.allows(caller, Operation.DESCRIBE, Resource.group(group.group()))) {
+                                    response.addGroupsBuilder()
+                                            .setGroup(group.group())
+                                            .setMembers(group.members())
+                                            .setPaused(group.paused());
+                                }
+                            }
+                            return response.build();
+                        },
+                        backend.executor());
     }
 
-    public CompletionStage<ShareGroupDescription> describeShareGroup(DescribeShareGroupRequest request, RequestContext caller) {
+    public CompletionStage<ShareGroupDescription> describeShareGroup(
+            DescribeShareGroupRequest request, RequestContext caller) {
         backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
         return coordinators
                 .describe(request.getGroup(), backend.deadline(caller))
                 .thenComposeAsync(group -> describe(request.getGroup(), group, caller), backend.executor());
     }
 
-    public CompletionStage<AlterShareGroupResponse> alterShareGroup(AlterShareGroupRequest request, RequestContext caller) {
+    public CompletionStage<AlterShareGroupResponse> alterShareGroup(
+            AlterShareGroupRequest request, RequestContext caller) {
         String group = request.getGroup();
         Map<String, ?> details = Map.of("settings", request.getSettingsMap(), "reset", request.getResetList());
-        return access.change(caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
-            checkName("group", group);
-            return coordinators
-                    .alter(group, request.getSettingsMap(), request.getResetList(), backend.deadline(caller))
-                    .thenApply(altered -> AlterShareGroupResponse.newBuilder().putAllSettings(altered.settings()).build());
-        });
+        return access.change(
+                caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
+                    checkName("group", group);
+                    return coordinators
+                            .alter(group, request.getSettingsMap(), request.getResetList(), backend.deadline(caller))
+                            .thenApply(altered -> AlterShareGroupResponse.newBuilder()
+                                    .putAllSettings(altered.settings())
+                                    .build());
+                });
     }
 
-    public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(DeleteShareGroupRequest request, RequestContext caller) {
+    public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(
+            DeleteShareGroupRequest request, RequestContext caller) {
         String group = request.getGroup();
         return access.change(caller, Operation.DELETE, Resource.group(group), "delete-share-group", Map.of(), () -> {
             checkName("group", group);
@@ -81,7 +95,8 @@ public final class ShareAdminApi {
         });
     }
 
-    private CompletionStage<ShareGroupDescription> describe(String name, ShareReply.Described group, RequestContext caller) {
+    private CompletionStage<ShareGroupDescription> describe(
+            String name, ShareReply.Described group, RequestContext caller) {
         ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
                 .setGroup(name)
                 .putAllSettings(group.settings())
@@ -93,15 +108,21 @@ public final class ShareAdminApi {
                     .setMemberId(member.memberId())
                     .setClientId(member.clientId())
                     .setLeased(member.leased())
-                    .addAllTopics(member.topicIds().stream().flatMap(id -> visibleName(id, caller).stream()).toList());
+                    .addAllTopics(member.topicIds().stream()
+                            .flatMap(id -> visibleName(id, caller).stream())
+                            .toList());
         }
         List<CompletableFuture<ShareGroupPartition>> partitions = new ArrayList<>();
         for (ShareReply.PartitionProgress progress : group.partitions()) {
             visibleName(progress.partition().topicId(), caller)
-                    .ifPresent(topic -> partitions.add(withBacklog(topic, progress).toCompletableFuture()));
+                    .ifPresent(
+                            topic -> partitions.add(withBacklog(topic, progress).toCompletableFuture()));
         }
         return CompletableFuture.allOf(partitions.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> description.addAllPartitions(partitions.stream().map(CompletableFuture::join).toList()).build());
+                .thenApply(done -> description
+                        .addAllPartitions(
+                                partitions.stream().map(CompletableFuture::join).toList())
+                        .build());
     }
 
     /** If the partition is unavailable, the backlog counts only the messages that the coordinator has read. */

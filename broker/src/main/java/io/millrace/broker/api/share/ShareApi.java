@@ -7,12 +7,12 @@ import static io.millrace.broker.api.group.GroupRequestValidator.checkTopics;
 
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.coordinator.share.DeadLetterHeaders;
 import io.millrace.broker.coordinator.share.state.MessageLocation;
 import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
 import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
 import io.millrace.broker.coordinator.share.state.ShareReply;
 import io.millrace.broker.coordinator.share.state.ShareReply.Lease;
-import io.millrace.broker.coordinator.share.DeadLetterHeaders;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionKey;
@@ -35,7 +35,8 @@ import java.util.concurrent.CompletionStage;
 public final class ShareApi {
     private static final int MEMBER_ID_LENGTH_MAX = 64;
     private static final int TOPICS_MAX = 100;
-    private static final int TOPIC_LENGTH_MAX = TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
+    private static final int TOPIC_LENGTH_MAX =
+            TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
 
     /** Keeps a command within one message between brokers. */
     private static final int OFFSETS_MAX = 40_000;
@@ -64,7 +65,10 @@ public final class ShareApi {
      * @param memory an empty reservation, which holds the result's memory until the caller releases it
      */
     public CompletionStage<List<Delivery>> acquire(
-            ShareSubscriber member, AcquireLimits limits, RequestContext caller, ResponseMemoryPool.Reservation memory) {
+            ShareSubscriber member,
+            AcquireLimits limits,
+            RequestContext caller,
+            ResponseMemoryPool.Reservation memory) {
         List<TopicMetadata> topics = existingTopics(member, caller);
         return memory.releaseOnFailure(new Acquisition(backend, member, topics, limits, caller, memory)::start);
     }
@@ -74,7 +78,8 @@ public final class ShareApi {
         List<Lease> leases = new ArrayList<>();
         for (Delivery delivery : deliveries) {
             for (int i = 0; i < delivery.records().size(); i++) {
-                var location = new MessageLocation(delivery.partition().key(), delivery.records().get(i).offset());
+                var location = new MessageLocation(
+                        delivery.partition().key(), delivery.records().get(i).offset());
                 leases.add(new Lease(location, delivery.deliveryCounts().get(i)));
             }
         }
@@ -93,8 +98,8 @@ public final class ShareApi {
                 settlements.stream().mapToLong(Settlement::getOffsetsCount).sum() <= OFFSETS_MAX,
                 "settlements",
                 "must have at most " + OFFSETS_MAX + " offsets; send smaller requests");
-        Map<String, ApiError> denied =
-                backend.access().deniedTopics(caller, Operation.READ, settlements.stream().map(Settlement::getTopic));
+        Map<String, ApiError> denied = backend.access()
+                .deniedTopics(caller, Operation.READ, settlements.stream().map(Settlement::getTopic));
         List<SettlementError> errors = new ArrayList<>();
         List<LeaseAction> actions = new ArrayList<>();
         List<Integer> indexes = new ArrayList<>();
@@ -106,23 +111,29 @@ public final class ShareApi {
                 errors.add(new SettlementError(i, settlements.get(i).getOffsetsList(), e.error()));
             }
         }
-        return backend.coordinators().settle(group, memberId, actions, backend.deadline(caller)).handle((notLeased, thrown) -> {
-            ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
-            for (int i = 0; i < actions.size(); i++) {
-                List<Long> failed = thrown == null ? notLeased.get(i) : actions.get(i).offsets();
-                if (!failed.isEmpty()) {
-                    errors.add(new SettlementError(indexes.get(i), failed, error));
-                }
-            }
-            errors.sort(Comparator.comparingInt(SettlementError::index));
-            return errors;
-        });
+        return backend.coordinators()
+                .settle(group, memberId, actions, backend.deadline(caller))
+                .handle((notLeased, thrown) -> {
+                    ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
+                    for (int i = 0; i < actions.size(); i++) {
+                        List<Long> failed = thrown == null
+                                ? notLeased.get(i)
+                                : actions.get(i).offsets();
+                        if (!failed.isEmpty()) {
+                            errors.add(new SettlementError(indexes.get(i), failed, error));
+                        }
+                    }
+                    errors.sort(Comparator.comparingInt(SettlementError::index));
+                    return errors;
+                });
     }
 
     /** Leaves a group. The member's messages become available at once, and their delivery is not counted. */
     public CompletionStage<Void> leave(String group, String memberId, RequestContext caller) {
         requireMember(group, memberId, caller);
-        return backend.coordinators().leave(group, memberId, backend.deadline(caller)).thenAccept(done -> {});
+        return backend.coordinators()
+                .leave(group, memberId, backend.deadline(caller))
+                .thenAccept(done -> {});
     }
 
     /** Checks that the member has topics, and that all of them exist. */
@@ -135,7 +146,10 @@ public final class ShareApi {
     private List<TopicMetadata> existingTopics(ShareSubscriber member, RequestContext caller) {
         requireSubscriber(member, caller);
         ClusterMetadata metadata = backend.topics().metadata();
-        return member.topics().stream().distinct().flatMap(name -> metadata.topic(name).stream()).toList();
+        return member.topics().stream()
+                .distinct()
+                .flatMap(name -> metadata.topic(name).stream())
+                .toList();
     }
 
     private void requireSubscriber(ShareSubscriber member, RequestContext caller) {
@@ -146,7 +160,8 @@ public final class ShareApi {
         check(
                 member.topics().stream().allMatch(topic -> topic.length() <= TOPIC_LENGTH_MAX),
                 "topics",
-                "must have names of at most " + TOPIC_LENGTH_MAX + " characters, so that they can have dead-letter topics");
+                "must have names of at most " + TOPIC_LENGTH_MAX
+                        + " characters, so that they can have dead-letter topics");
         checkOptional("client_id", member.clientId());
     }
 

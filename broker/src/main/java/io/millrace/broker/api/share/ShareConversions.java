@@ -25,7 +25,8 @@ final class ShareConversions {
 
     /** A record without the headers of a dead letter has only its position and content. */
     static DeadLetter.Builder toDeadLetter(int partition, StoredRecord record) {
-        DeadLetter.Builder letter = DeadLetter.newBuilder().setPartition(partition).setRecord(toRecord(record));
+        DeadLetter.Builder letter =
+                DeadLetter.newBuilder().setPartition(partition).setRecord(toRecord(record));
         DeadLetterHeaders.parse(record).ifPresent(headers -> letter.setGroup(headers.group())
                 .setOriginalTopic(headers.topic())
                 .setOriginalPartition(headers.partition())
@@ -36,8 +37,9 @@ final class ShareConversions {
     }
 
     private static Record toRecord(StoredRecord stored) {
-        Record.Builder record =
-                Record.newBuilder().setOffset(stored.offset()).setTimestampMillis(Math.max(0, stored.timestampMillis()));
+        Record.Builder record = Record.newBuilder()
+                .setOffset(stored.offset())
+                .setTimestampMillis(Math.max(0, stored.timestampMillis()));
         if (stored.key() != null) {
             record.setKey(ByteStrings.wrap(stored.key()));
         }

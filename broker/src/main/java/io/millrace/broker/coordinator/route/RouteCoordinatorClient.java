@@ -53,21 +53,23 @@ public final class RouteCoordinatorClient {
         CompletionStage<List<Long>> starts = CompletableFuture.completedFuture(new ArrayList<>());
         for (int partition = 0; partition < sourcePartitions; partition++) {
             PartitionTarget source = new PartitionTarget(route.source(), route.sourceId(), partition);
-            starts = starts.thenCombine(gateway.send(source, lookup, deadlineMillis).response(), (list, reply) -> {
-                PartitionReply.Offsets offsets = (PartitionReply.Offsets) reply;
-                list.add(fromBeginning ? offsets.logStartOffset() : offsets.lastStableOffset());
-                return list;
-            });
+            starts = starts.thenCombine(
+                    gateway.send(source, lookup, deadlineMillis).response(), (list, reply) -> {
+                        PartitionReply.Offsets offsets = (PartitionReply.Offsets) reply;
+                        list.add(fromBeginning ? offsets.logStartOffset() : offsets.lastStableOffset());
+                        return list;
+                    });
         }
         return starts.thenCompose(offsets -> change(new RouteCommand.Create(route, offsets), deadlineMillis));
     }
 
     /** Sends a change at most once. A creation that was repeated after a deletion would reuse its write numbers. */
     public CompletionStage<RouteReply.Summary> change(RouteCommand command, long deadlineMillis) {
-        return send(command, CoordinatorClient.CommandKind.WRITE, deadlineMillis).thenApply(reply -> {
-            throwIfRejected(reply);
-            return (RouteReply.Summary) reply;
-        });
+        return send(command, CoordinatorClient.CommandKind.WRITE, deadlineMillis)
+                .thenApply(reply -> {
+                    throwIfRejected(reply);
+                    return (RouteReply.Summary) reply;
+                });
     }
 
     /** Returns a route with its partitions, or empty if it does not exist. */
@@ -75,13 +77,15 @@ public final class RouteCoordinatorClient {
         if (coordinator.topic().isEmpty() || TopicName.validationError(name).isPresent()) {
             return CompletableFuture.completedFuture(Optional.empty());
         }
-        return send(new RouteCommand.Describe(name), CoordinatorClient.CommandKind.READ, deadlineMillis).thenApply(reply -> {
-            if (reply instanceof RouteReply.Rejected rejected && rejected.error() instanceof ApiError.UnknownRoute) {
-                return Optional.empty();
-            }
-            throwIfRejected(reply);
-            return Optional.of((RouteReply.Summary) reply);
-        });
+        return send(new RouteCommand.Describe(name), CoordinatorClient.CommandKind.READ, deadlineMillis)
+                .thenApply(reply -> {
+                    if (reply instanceof RouteReply.Rejected rejected
+                            && rejected.error() instanceof ApiError.UnknownRoute) {
+                        return Optional.empty();
+                    }
+                    throwIfRejected(reply);
+                    return Optional.of((RouteReply.Summary) reply);
+                });
     }
 
     /** Returns all routes, ordered by name. */
@@ -89,13 +93,15 @@ public final class RouteCoordinatorClient {
         if (coordinator.topic().isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
         }
-        return send(new RouteCommand.ListAll(), CoordinatorClient.CommandKind.READ, deadlineMillis).thenApply(reply -> {
-            throwIfRejected(reply);
-            return ((RouteReply.Listed) reply).routes();
-        });
+        return send(new RouteCommand.ListAll(), CoordinatorClient.CommandKind.READ, deadlineMillis)
+                .thenApply(reply -> {
+                    throwIfRejected(reply);
+                    return ((RouteReply.Listed) reply).routes();
+                });
     }
 
-    private CompletionStage<RouteReply> send(RouteCommand command, CoordinatorClient.CommandKind kind, long deadlineMillis) {
+    private CompletionStage<RouteReply> send(
+            RouteCommand command, CoordinatorClient.CommandKind kind, long deadlineMillis) {
         return coordinator
                 .ensureTopic(1, Math.max(1, deadlineMillis - nowMillis()))
                 .thenCompose(topic -> coordinator.send(topic, 0, command, kind, 0, deadlineMillis));

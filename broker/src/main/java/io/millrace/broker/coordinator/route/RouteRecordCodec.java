@@ -83,7 +83,13 @@ final class RouteRecordCodec implements RecordCodec<RouteRecord> {
         RouteCounts counts = new RouteCounts(
                 it.getRouted(), it.getFilterFailures(), it.getRejected(), it.getExpired(), it.getLastRejection());
         return new RouteRecord.Progress(
-                name, it.getPartition(), it.getNextOffset(), it.getWriteNumber(), pending, it.getTargetPartitions(), counts);
+                name,
+                it.getPartition(),
+                it.getNextOffset(),
+                it.getWriteNumber(),
+                pending,
+                it.getTargetPartitions(),
+                counts);
     }
 
     @Override

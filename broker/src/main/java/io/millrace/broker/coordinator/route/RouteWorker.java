@@ -51,17 +51,24 @@ public final class RouteWorker {
         PartitionKey source = new PartitionKey(step.route().sourceId(), progress.partition());
         CompletionStage<StepResult> result =
                 switch (step.kind()) {
-                    case SCAN -> reader.read(
-                            source, progress.nextOffset(), SCAN_RECORDS_MAX, WriteId.BATCH_BYTES_MAX, SCAN_WAIT_MILLIS,
-                            read -> producer.rules(step.route().targetId())
-                                    .filter(rules -> !read.topicDeleted())
-                                    .map(rules -> select(step, read, rules))
-                                    .orElse(new StepResult.Failed("a topic was deleted")));
+                    case SCAN ->
+                        reader.read(
+                                source,
+                                progress.nextOffset(),
+                                SCAN_RECORDS_MAX,
+                                WriteId.BATCH_BYTES_MAX,
+                                SCAN_WAIT_MILLIS,
+                                read -> producer.rules(step.route().targetId())
+                                        .filter(rules -> !read.topicDeleted())
+                                        .map(rules -> select(step, read, rules))
+                                        .orElse(new StepResult.Failed("a topic was deleted")));
                     // The scan has limited the size of the pending records.
-                    case COPY -> reader.readAt(source, progress.pending(), Integer.MAX_VALUE)
-                            .thenCompose(read -> copy(step, read));
-                    case MEASURE -> reader.offsets(source)
-                            .thenApply(offsets -> new StepResult.Measured(offsets.lastStableOffset()));
+                    case COPY ->
+                        reader.readAt(source, progress.pending(), Integer.MAX_VALUE)
+                                .thenCompose(read -> copy(step, read));
+                    case MEASURE ->
+                        reader.offsets(source)
+                                .thenApply(offsets -> new StepResult.Measured(offsets.lastStableOffset()));
                 };
         return result.exceptionally(thrown -> {
             Throwable cause = ApiException.unwrap(thrown);
@@ -89,15 +96,16 @@ public final class RouteWorker {
             Optional<String> problem = rules.check(record);
             if (problem.isPresent()) {
                 rejected++;
-                rejection = "skipped offset " + record.offset() + " of partition " + step.progress().partition() + ": "
-                        + problem.get();
+                rejection = "skipped offset " + record.offset() + " of partition "
+                        + step.progress().partition() + ": " + problem.get();
             } else {
                 selected.add(record.offset());
                 bytes += size;
             }
         }
         long firstRead = read.records().isEmpty() ? next : read.records().get(0).offset();
-        long expired = Math.max(0, Math.min(firstRead, read.logStartOffset()) - step.progress().nextOffset());
+        long expired = Math.max(
+                0, Math.min(firstRead, read.logStartOffset()) - step.progress().nextOffset());
         RouteCounts counts = new RouteCounts(0, scan.failures(), rejected, expired, rejection);
         return new StepResult.Scanned(selected, next, read.endOffset(), rules.partitionCount(), counts);
     }
@@ -120,8 +128,8 @@ public final class RouteWorker {
         if (read.topicDeleted() || read.nextOffset() <= pending.get(pending.size() - 1)) {
             return CompletableFuture.completedFuture(new StepResult.Failed("the selected records are not readable"));
         }
-        CompletionStage<RouteCounts> total =
-                CompletableFuture.completedFuture(new RouteCounts(0, 0, 0, pending.size() - read.records().size(), ""));
+        CompletionStage<RouteCounts> total = CompletableFuture.completedFuture(
+                new RouteCounts(0, 0, 0, pending.size() - read.records().size(), ""));
         for (var batch : byTarget(step.progress(), read.records()).entrySet()) {
             PartitionKey target = new PartitionKey(step.route().targetId(), batch.getKey());
             int count = batch.getValue().size();

@@ -79,21 +79,28 @@ public final class PayloadStore {
         return offsets;
     }
 
-    private CompletionStage<PartitionReply> produce(PartitionTarget target, RecordBatchBuilder batch, long deadlineMillis) {
+    private CompletionStage<PartitionReply> produce(
+            PartitionTarget target, RecordBatchBuilder batch, long deadlineMillis) {
         int count = batch.recordCount();
         Bytes built = batch.build();
         Payload bytes = Payload.wrap(built.unsafeArray(), built.unsafeOffset(), built.size());
-        return gateway.send(target, new PartitionRequest.Produce(bytes, count, Payload.EMPTY), deadlineMillis).response();
+        return gateway.send(target, new PartitionRequest.Produce(bytes, count, Payload.EMPTY), deadlineMillis)
+                .response();
     }
 
     /** Returns the payloads by message id, without timestamps. Omits those that no longer exist. */
     CompletionStage<Map<Long, StoredRecord>> read(int partition, List<IndexEntry> entries) {
         PartitionKey key = target(partition).key();
-        List<Long> offsets = entries.stream().map(IndexEntry::payloadOffset).distinct().sorted().toList();
+        List<Long> offsets = entries.stream()
+                .map(IndexEntry::payloadOffset)
+                .distinct()
+                .sorted()
+                .toList();
         Map<Long, StoredRecord> byOffset = new ConcurrentHashMap<>();
         CompletableFuture<?>[] reads = new CompletableFuture<?>[PARALLEL_READS];
         for (int i = 0; i < reads.length; i++) {
-            List<Long> part = offsets.subList(offsets.size() * i / reads.length, offsets.size() * (i + 1) / reads.length);
+            List<Long> part =
+                    offsets.subList(offsets.size() * i / reads.length, offsets.size() * (i + 1) / reads.length);
             reads[i] = readAll(key, part, byOffset).toCompletableFuture();
         }
         return CompletableFuture.allOf(reads).thenApply(done -> {
@@ -116,7 +123,12 @@ public final class PayloadStore {
                 throw new ApiError.CoordinatorUnavailable("the payloads are not readable yet").asException();
             }
             result.records().forEach(record -> found.put(record.offset(), record));
-            return readAll(key, offsets.stream().filter(offset -> offset >= result.nextOffset()).toList(), found);
+            return readAll(
+                    key,
+                    offsets.stream()
+                            .filter(offset -> offset >= result.nextOffset())
+                            .toList(),
+                    found);
         });
     }
 
@@ -125,22 +137,25 @@ public final class PayloadStore {
         return read(partition, entries).thenCompose(records -> {
             Map<Long, List<Long>> idsByTopic = entries.stream()
                     .filter(entry -> records.containsKey(entry.id()))
-                    .collect(Collectors.groupingBy(IndexEntry::topicId, Collectors.mapping(IndexEntry::id, Collectors.toList())));
+                    .collect(Collectors.groupingBy(
+                            IndexEntry::topicId, Collectors.mapping(IndexEntry::id, Collectors.toList())));
             CompletionStage<Map<Long, Long>> moved = CompletableFuture.completedFuture(new HashMap<>());
             for (var topic : idsByTopic.entrySet()) {
                 List<Long> ids = topic.getValue();
                 List<StoredRecord> batch = ids.stream().map(records::get).toList();
-                moved = moved.thenCombine(append(partition, topic.getKey(), batch, deadlineMillis()), (all, offsets) -> {
-                    IntStream.range(0, ids.size()).forEach(i -> all.put(ids.get(i), offsets.get(i)));
-                    return all;
-                });
+                moved = moved.thenCombine(
+                        append(partition, topic.getKey(), batch, deadlineMillis()), (all, offsets) -> {
+                            IntStream.range(0, ids.size()).forEach(i -> all.put(ids.get(i), offsets.get(i)));
+                            return all;
+                        });
             }
             return moved;
         });
     }
 
     CompletionStage<?> truncate(int partition, long offset) {
-        return gateway.send(target(partition), new PartitionRequest.DeleteRecords(offset), deadlineMillis()).response();
+        return gateway.send(target(partition), new PartitionRequest.DeleteRecords(offset), deadlineMillis())
+                .response();
     }
 
     private static Header tag(long topicId) {
@@ -150,13 +165,20 @@ public final class PayloadStore {
     private static Optional<StoredRecord> withoutTag(StoredRecord stored, long topicId) {
         int last = stored.headers().size() - 1;
         return last >= 0 && stored.headers().get(last).equals(tag(topicId))
-                ? Optional.of(new StoredRecord(0, RecordBatch.NO_TIMESTAMP, stored.key(), stored.value(), stored.headers().subList(0, last)))
+                ? Optional.of(new StoredRecord(
+                        0,
+                        RecordBatch.NO_TIMESTAMP,
+                        stored.key(),
+                        stored.value(),
+                        stored.headers().subList(0, last)))
                 : Optional.empty();
     }
 
     private PartitionTarget target(int partition) {
-        TopicMetadata topic = metadata.get().topic(TopicName.SCHEDULER_PAYLOADS)
-                .orElseThrow(() -> new ApiError.CoordinatorUnavailable("the payload topic is being created").asException());
+        TopicMetadata topic = metadata.get()
+                .topic(TopicName.SCHEDULER_PAYLOADS)
+                .orElseThrow(
+                        () -> new ApiError.CoordinatorUnavailable("the payload topic is being created").asException());
         return new PartitionTarget(topic.name(), topic.id(), partition);
     }
 

@@ -12,7 +12,8 @@ public record ScheduledId(String topic, long number) {
     public static ScheduledId parse(String field, String text) {
         Matcher parts = FORMAT.matcher(text);
         if (!parts.matches()) {
-            throw new ApiError.InvalidRequest(field, "is not the id of a scheduled message, such as 'orders:17'").asException();
+            throw new ApiError.InvalidRequest(field, "is not the id of a scheduled message, such as 'orders:17'")
+                    .asException();
         }
         return new ScheduledId(parts.group(1), Long.parseLong(parts.group(2)));
     }

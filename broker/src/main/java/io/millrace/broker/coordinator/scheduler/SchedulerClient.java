@@ -43,27 +43,38 @@ public final class SchedulerClient {
     private final Map<Integer, Long> loads = new ConcurrentHashMap<>();
     private final AtomicLong refreshAtMillis = new AtomicLong(Long.MIN_VALUE);
 
-    public SchedulerClient(Supplier<ClusterMetadata> metadata, PartitionGateway gateway, ControllerClient controller, PayloadStore payloads) {
+    public SchedulerClient(
+            Supplier<ClusterMetadata> metadata,
+            PartitionGateway gateway,
+            ControllerClient controller,
+            PayloadStore payloads) {
         this.coordinators = new CoordinatorClient<>(TopicName.SCHEDULER, MESSAGES, metadata, gateway, controller);
-        this.payloadTopic = new CoordinatorClient<>(TopicName.SCHEDULER_PAYLOADS, MESSAGES, metadata, gateway, controller);
+        this.payloadTopic =
+                new CoordinatorClient<>(TopicName.SCHEDULER_PAYLOADS, MESSAGES, metadata, gateway, controller);
         this.gateway = gateway;
         this.payloads = payloads;
     }
 
     /** Stores all messages or none. A repeated request key returns the first result. */
     public CompletionStage<SchedulerReply.Stored> store(
-            TopicMetadata topic, UUID requestKey, List<Submission> messages, Optional<IndexEntry.Half> half, long timeoutMillis) {
+            TopicMetadata topic,
+            UUID requestKey,
+            List<Submission> messages,
+            Optional<IndexEntry.Half> half,
+            long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         List<StoredRecord> records = messages.stream().map(Submission::record).toList();
         // The records stay in memory until the coordinator has responded.
-        Runnable release = gateway.hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
+        Runnable release =
+                gateway.hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
         return CompletableFuture.completedFuture(timeoutMillis)
                 .thenCompose(this::ensureTopics)
                 .thenCompose(index -> {
                     int partition = CoordinatorClient.partitionOf(topic.name(), index);
                     refreshLoads(index);
                     return payloads.append(partition, topic.id(), records, deadlineMillis)
-                            .thenApply(offsets -> new SchedulerCommand.Store(topic.id(), requestKey, located(messages, offsets), half, loadExcept(partition)))
+                            .thenApply(offsets -> new SchedulerCommand.Store(
+                                    topic.id(), requestKey, located(messages, offsets), half, loadExcept(partition)))
                             .thenCompose(command -> send(index, topic, command, 0, deadlineMillis));
                 })
                 .thenApply(SchedulerReply.Stored.class::cast)
@@ -71,9 +82,12 @@ public final class SchedulerClient {
     }
 
     /** Sends a command that returns entries. There are none if the cluster has never stored a message. */
-    public CompletionStage<SchedulerReply.Found> find(TopicMetadata topic, SchedulerCommand command, long timeoutMillis) {
-        return coordinators.topic()
-                .map(index -> send(index, topic, command, 0, gateway.nowMillis() + timeoutMillis).thenApply(SchedulerReply.Found.class::cast))
+    public CompletionStage<SchedulerReply.Found> find(
+            TopicMetadata topic, SchedulerCommand command, long timeoutMillis) {
+        return coordinators
+                .topic()
+                .map(index -> send(index, topic, command, 0, gateway.nowMillis() + timeoutMillis)
+                        .thenApply(SchedulerReply.Found.class::cast))
                 .orElseGet(() -> CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0)));
     }
 
@@ -81,14 +95,18 @@ public final class SchedulerClient {
     public CompletionStage<?> awaitChecks(TopicMetadata topic, String group, long waitMillis, long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         SchedulerCommand command = new SchedulerCommand.AwaitChecks(topic.id(), group, UUID.randomUUID());
-        return ensureTopics(timeoutMillis).thenCompose(index -> send(index, topic, command, waitMillis, deadlineMillis));
+        return ensureTopics(timeoutMillis)
+                .thenCompose(index -> send(index, topic, command, waitMillis, deadlineMillis));
     }
 
     /** Returns the payloads of entries by message id. Omits those that were deleted meanwhile. */
     public CompletionStage<Map<Long, StoredRecord>> read(TopicMetadata topic, List<IndexEntry> entries) {
         return entries.isEmpty()
                 ? CompletableFuture.completedFuture(Map.of())
-                : payloads.read(CoordinatorClient.partitionOf(topic.name(), coordinators.topic().orElseThrow()), entries);
+                : payloads.read(
+                        CoordinatorClient.partitionOf(
+                                topic.name(), coordinators.topic().orElseThrow()),
+                        entries);
     }
 
     private CompletionStage<TopicMetadata> ensureTopics(long timeoutMillis) {
@@ -101,7 +119,14 @@ public final class SchedulerClient {
                 || command instanceof SchedulerCommand.Cancel
                 || command instanceof SchedulerCommand.Commit;
         CommandKind kind = writes ? CommandKind.IDEMPOTENT_WRITE : CommandKind.READ;
-        return coordinators.send(index, CoordinatorClient.partitionOf(topic.name(), index), command, kind, waitMillis, deadlineMillis)
+        return coordinators
+                .send(
+                        index,
+                        CoordinatorClient.partitionOf(topic.name(), index),
+                        command,
+                        kind,
+                        waitMillis,
+                        deadlineMillis)
                 .thenApply(reply -> {
                     if (reply instanceof SchedulerReply.Rejected rejected) {
                         throw rejected.error().asException();
@@ -113,7 +138,8 @@ public final class SchedulerClient {
     private static List<SchedulerCommand.NewMessage> located(List<Submission> messages, List<Long> offsets) {
         List<SchedulerCommand.NewMessage> located = new ArrayList<>();
         for (Submission it : messages) {
-            located.add(new SchedulerCommand.NewMessage(it.partition(), it.relative(), it.millis(), offsets.get(located.size()), it.sizeBytes()));
+            located.add(new SchedulerCommand.NewMessage(
+                    it.partition(), it.relative(), it.millis(), offsets.get(located.size()), it.sizeBytes()));
         }
         return located;
     }
@@ -130,6 +156,9 @@ public final class SchedulerClient {
     }
 
     private long loadExcept(int partition) {
-        return loads.entrySet().stream().filter(load -> load.getKey() != partition).mapToLong(Map.Entry::getValue).sum();
+        return loads.entrySet().stream()
+                .filter(load -> load.getKey() != partition)
+                .mapToLong(Map.Entry::getValue)
+                .sum();
     }
 }

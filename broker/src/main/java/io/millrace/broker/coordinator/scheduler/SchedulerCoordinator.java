@@ -109,7 +109,10 @@ public final class SchedulerCoordinator implements CoordinatorType<SchedulerComm
         if (effect instanceof SchedulerEffect.ReportFinished it) {
             it.entries().forEach(this::report);
         } else if (effect instanceof SchedulerEffect.ReportDeleted it) {
-            LOG.warn("Deleted {} scheduled messages, because their topic with id {} was deleted", it.count(), it.topicId());
+            LOG.warn(
+                    "Deleted {} scheduled messages, because their topic with id {} was deleted",
+                    it.count(),
+                    it.topicId());
             observer.onDeletedWithTopic(it.count());
         } else {
             return effects.thenCompose(executor -> executor.perform(effect, partition));

@@ -44,7 +44,11 @@ public final class SchedulerEffects {
     private final DeadLetterTopics deadLetterTopics;
     private volatile long nextWarningNanos = System.nanoTime();
 
-    public SchedulerEffects(Supplier<ClusterMetadata> metadata, PayloadStore payloads, InternalProducer producer, ControllerClient controller) {
+    public SchedulerEffects(
+            Supplier<ClusterMetadata> metadata,
+            PayloadStore payloads,
+            InternalProducer producer,
+            ControllerClient controller) {
         this.metadata = metadata;
         this.payloads = payloads;
         this.producer = producer;
@@ -56,23 +60,31 @@ public final class SchedulerEffects {
             return CompletableFuture.completedFuture(it.entries())
                     .thenCompose(entries -> payloads.read(partition, entries))
                     .thenCompose(records -> write(it, records))
-                    .exceptionally(thrown -> failed(it, ApiException.unwrap(thrown).toString()))
+                    .exceptionally(
+                            thrown -> failed(it, ApiException.unwrap(thrown).toString()))
                     .thenApply(Optional::of);
         } else if (effect instanceof SchedulerEffect.Copy it) {
             return payloads.copy(partition, it.entries())
                     .thenApply(offsets -> Optional.of(new SchedulerCommand.Copied(it.entries(), offsets)));
         }
-        return payloads.truncate(partition, ((SchedulerEffect.Truncate) effect).offset()).thenApply(done -> Optional.empty());
+        return payloads.truncate(partition, ((SchedulerEffect.Truncate) effect).offset())
+                .thenApply(done -> Optional.empty());
     }
 
     private CompletionStage<SchedulerCommand> write(SchedulerEffect.Write write, Map<Long, StoredRecord> records) {
-        List<IndexEntry> present = write.entries().stream().filter(entry -> records.containsKey(entry.id())).toList();
-        Set<Long> missing = write.entries().stream().map(IndexEntry::id).filter(id -> !records.containsKey(id)).collect(Collectors.toSet());
+        List<IndexEntry> present = write.entries().stream()
+                .filter(entry -> records.containsKey(entry.id()))
+                .toList();
+        Set<Long> missing = write.entries().stream()
+                .map(IndexEntry::id)
+                .filter(id -> !records.containsKey(id))
+                .collect(Collectors.toSet());
         if (present.isEmpty()) {
             return CompletableFuture.completedFuture(new SchedulerCommand.Written(write.number(), Set.of(), missing));
         }
         IndexEntry first = present.get(0);
-        List<StoredRecord> messages = present.stream().map(IndexEntry::id).map(records::get).toList();
+        List<StoredRecord> messages =
+                present.stream().map(IndexEntry::id).map(records::get).toList();
         WriteId id = new WriteId("scheduler/" + first.topicId(), write.number());
         // The topic's rules are not checked again. They can change, and all attempts must write the same messages.
         CompletionStage<WriteResult> written = first.status().needsDeadLetter()
@@ -82,12 +94,15 @@ public final class SchedulerEffects {
             if (result.status() == WriteResult.Status.TOPIC_DELETED) {
                 return failed(write, "the topic was deleted");
             }
-            Set<Long> rejected = result.rejected().keySet().stream().map(index -> present.get(index).id()).collect(Collectors.toSet());
+            Set<Long> rejected = result.rejected().keySet().stream()
+                    .map(index -> present.get(index).id())
+                    .collect(Collectors.toSet());
             return new SchedulerCommand.Written(write.number(), rejected, missing);
         });
     }
 
-    private CompletionStage<WriteResult> writeDeadLetters(WriteId id, List<IndexEntry> entries, List<StoredRecord> messages) {
+    private CompletionStage<WriteResult> writeDeadLetters(
+            WriteId id, List<IndexEntry> entries, List<StoredRecord> messages) {
         ClusterMetadata current = metadata.get();
         TopicMetadata source = current.topics().values().stream()
                 .filter(topic -> topic.id() == entries.get(0).topicId())
@@ -107,9 +122,11 @@ public final class SchedulerEffects {
         add.accept("dlq.original.topic", topic);
         add.accept("dlq.original.partition", entry.partition());
         add.accept("dlq.scheduled.id", new ScheduledId(topic, entry.id()));
-        add.accept("dlq.failure.reason", entry.status() == MessageStatus.UNDECIDED
-                ? "the half message was neither committed nor rolled back"
-                : "the topic rejected the message");
+        add.accept(
+                "dlq.failure.reason",
+                entry.status() == MessageStatus.UNDECIDED
+                        ? "the half message was neither committed nor rolled back"
+                        : "the topic rejected the message");
         entry.half().ifPresent(half -> {
             add.accept("dlq.producer.group", half.producerGroup());
             add.accept("dlq.retry.count", half.checks());
@@ -121,7 +138,10 @@ public final class SchedulerEffects {
         long nowNanos = System.nanoTime();
         if (nowNanos - nextWarningNanos >= 0) {
             nextWarningNanos = nowNanos + WARNING_INTERVAL_NANOS;
-            LOG.warn("The scheduler will retry a write for the topic with id {}: {}", write.entries().get(0).topicId(), problem);
+            LOG.warn(
+                    "The scheduler will retry a write for the topic with id {}: {}",
+                    write.entries().get(0).topicId(),
+                    problem);
         }
         return new SchedulerCommand.WriteFailed(write.number());
     }

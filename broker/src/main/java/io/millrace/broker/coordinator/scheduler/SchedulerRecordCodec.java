@@ -22,7 +22,10 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
     public Bytes encode(SchedulerRecord record) {
         StoredSchedulerRecord.Builder stored = StoredSchedulerRecord.newBuilder();
         if (record instanceof SchedulerRecord.Entries it) {
-            stored.getEntriesBuilder().addAllEntries(it.entries().stream().map(SchedulerRecordCodec::encodeEntry).toList());
+            stored.getEntriesBuilder()
+                    .addAllEntries(it.entries().stream()
+                            .map(SchedulerRecordCodec::encodeEntry)
+                            .toList());
         } else if (record instanceof SchedulerRecord.Request it) {
             stored.getRequestBuilder()
                     .setKeyHigh(it.key().getMostSignificantBits())
@@ -32,7 +35,10 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
         } else if (record instanceof SchedulerRecord.Counters it) {
             stored.getCountersBuilder().setLastId(it.lastId()).setLastNumber(it.lastNumber());
         } else if (record instanceof SchedulerRecord.PayloadRange it) {
-            stored.getPayloadRangeBuilder().setStartOffset(it.startOffset()).setEndOffset(it.endOffset()).setGarbageBytes(it.garbageBytes());
+            stored.getPayloadRangeBuilder()
+                    .setStartOffset(it.startOffset())
+                    .setEndOffset(it.endOffset())
+                    .setGarbageBytes(it.garbageBytes());
         } else {
             stored.setDeletedTopicId(((SchedulerRecord.TopicDeleted) record).topicId());
         }
@@ -41,18 +47,25 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
 
     @Override
     public Optional<SchedulerRecord> decode(String key, Bytes value) throws IOException {
-        StoredSchedulerRecord stored = StoredSchedulerRecord.parser().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
+        StoredSchedulerRecord stored =
+                StoredSchedulerRecord.parser().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
         return switch (stored.getTypeCase()) {
-            case ENTRIES -> Optional.of(new SchedulerRecord.Entries(
-                    stored.getEntries().getEntriesList().stream().map(SchedulerRecordCodec::decodeEntry).toList()));
+            case ENTRIES ->
+                Optional.of(new SchedulerRecord.Entries(stored.getEntries().getEntriesList().stream()
+                        .map(SchedulerRecordCodec::decodeEntry)
+                        .toList()));
             case REQUEST -> {
                 var it = stored.getRequest();
-                yield Optional.of(new SchedulerRecord.Request(new UUID(it.getKeyHigh(), it.getKeyLow()), it.getFirstId(), it.getAcceptedMillis()));
+                yield Optional.of(new SchedulerRecord.Request(
+                        new UUID(it.getKeyHigh(), it.getKeyLow()), it.getFirstId(), it.getAcceptedMillis()));
             }
-            case COUNTERS -> Optional.of(new SchedulerRecord.Counters(stored.getCounters().getLastId(), stored.getCounters().getLastNumber()));
+            case COUNTERS ->
+                Optional.of(new SchedulerRecord.Counters(
+                        stored.getCounters().getLastId(), stored.getCounters().getLastNumber()));
             case PAYLOAD_RANGE -> {
                 var it = stored.getPayloadRange();
-                yield Optional.of(new SchedulerRecord.PayloadRange(it.getStartOffset(), it.getEndOffset(), it.getGarbageBytes()));
+                yield Optional.of(
+                        new SchedulerRecord.PayloadRange(it.getStartOffset(), it.getEndOffset(), it.getGarbageBytes()));
             }
             case DELETED_TOPIC_ID -> Optional.of(new SchedulerRecord.TopicDeleted(stored.getDeletedTopicId()));
             case TYPE_NOT_SET -> Optional.empty();
@@ -67,21 +80,33 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
 
     private static StoredSchedulerRecord.Entry encodeEntry(IndexEntry entry) {
         var stored = StoredSchedulerRecord.Entry.newBuilder()
-                .setTopicId(entry.topicId()).setId(entry.id()).setPartition(entry.partition())
+                .setTopicId(entry.topicId())
+                .setId(entry.id())
+                .setPartition(entry.partition())
                 .setStatus(StoredSchedulerRecord.Status.valueOf(entry.status().name()))
-                .setDueMillis(entry.dueMillis()).setNumber(entry.number())
-                .setPayloadOffset(entry.payloadOffset()).setSizeBytes(entry.sizeBytes());
+                .setDueMillis(entry.dueMillis())
+                .setNumber(entry.number())
+                .setPayloadOffset(entry.payloadOffset())
+                .setSizeBytes(entry.sizeBytes());
         entry.half().ifPresent(half -> stored.setProducerGroup(half.producerGroup())
-                .setCheckIntervalMillis(half.checkIntervalMillis()).setChecks(half.checks()));
+                .setCheckIntervalMillis(half.checkIntervalMillis())
+                .setChecks(half.checks()));
         return stored.build();
     }
 
     private static IndexEntry decodeEntry(StoredSchedulerRecord.Entry it) {
         return new IndexEntry(
-                it.getTopicId(), it.getId(), it.getPartition(), MessageStatus.valueOf(it.getStatus().name()),
-                it.getDueMillis(), it.getNumber(), it.getPayloadOffset(), it.getSizeBytes(),
+                it.getTopicId(),
+                it.getId(),
+                it.getPartition(),
+                MessageStatus.valueOf(it.getStatus().name()),
+                it.getDueMillis(),
+                it.getNumber(),
+                it.getPayloadOffset(),
+                it.getSizeBytes(),
                 it.getProducerGroup().isEmpty()
                         ? Optional.empty()
-                        : Optional.of(new IndexEntry.Half(it.getProducerGroup(), it.getCheckIntervalMillis(), it.getChecks())));
+                        : Optional.of(new IndexEntry.Half(
+                                it.getProducerGroup(), it.getCheckIntervalMillis(), it.getChecks())));
     }
 }

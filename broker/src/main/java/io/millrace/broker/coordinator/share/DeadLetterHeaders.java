@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.share;
 
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
 import java.nio.charset.StandardCharsets;
@@ -8,8 +9,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-
-import io.millrace.protocol.record.Header;
 
 /**
  * The headers that describe a dead letter. They follow the original headers, which may have the same names.
@@ -32,12 +31,14 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
 
     /** Returns empty if the record is not a well-formed dead letter. */
     public static Optional<DeadLetterHeaders> parse(StoredRecord record) {
-        List<Header> own = record.headers().subList(originalHeaderCount(record), record.headers().size());
+        List<Header> own = record.headers()
+                .subList(originalHeaderCount(record), record.headers().size());
         if (!own.stream().map(Header::key).toList().equals(NAMES)) {
             return Optional.empty();
         }
         List<String> values = own.stream()
-                .map(header -> Objects.requireNonNullElse(header.value(), Bytes.EMPTY).toUtf8())
+                .map(header ->
+                        Objects.requireNonNullElse(header.value(), Bytes.EMPTY).toUtf8())
                 .toList();
         try {
             return Optional.of(new DeadLetterHeaders(
@@ -58,7 +59,8 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
         List<Object> values = List.of(group, topic, partition, offset, reason, retryCount);
         List<Header> headers = new ArrayList<>(original.headers());
         for (int i = 0; i < NAMES.size(); i++) {
-            headers.add(new Header(NAMES.get(i), Bytes.wrap(values.get(i).toString().getBytes(StandardCharsets.UTF_8))));
+            headers.add(
+                    new Header(NAMES.get(i), Bytes.wrap(values.get(i).toString().getBytes(StandardCharsets.UTF_8))));
         }
         return new StoredRecord(0, RecordBatch.NO_TIMESTAMP, original.key(), original.value(), headers);
     }

@@ -17,7 +17,8 @@ import java.util.function.Supplier;
 public final class DeadLetterTopics {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     /** These override the broker's defaults for new topics, which could drop dead letters. */
-    private static final Map<String, String> SETTINGS = Map.of("deduplication.window.ms", "off", "flush.policy", "commit");
+    private static final Map<String, String> SETTINGS =
+            Map.of("deduplication.window.ms", "off", "flush.policy", "commit");
 
     private final Supplier<ClusterMetadata> metadata;
     private final ControllerClient controller;
@@ -37,8 +38,9 @@ public final class DeadLetterTopics {
                 .thenApply(topic -> {
                     TopicSettings settings = TopicSettings.of(topic.settings());
                     if (settings.isCompacted() || settings.deduplication().isPresent()) {
-                        throw new ApiError.PolicyViolation("topic " + name
-                                        + " would drop dead letters; set cleanup.policy=delete and deduplication.window.ms=off")
+                        throw new ApiError.PolicyViolation(
+                                        "topic " + name
+                                                + " would drop dead letters; set cleanup.policy=delete and deduplication.window.ms=off")
                                 .asException();
                     }
                     return new PartitionKey(topic.id(), 0);

@@ -37,7 +37,9 @@ final class DeadLetterWriter {
     }
 
     CompletionStage<ShareCommand> write(ShareEffect.WriteDeadLetters effect) {
-        List<MessageLocation> messages = effect.messages().stream().map(ShareEffect.FailedMessage::location).toList();
+        List<MessageLocation> messages = effect.messages().stream()
+                .map(ShareEffect.FailedMessage::location)
+                .toList();
         TopicMetadata source = topics.find(effect.topicId()).orElse(null);
         CompletionStage<Set<MessageLocation>> lost = source == null
                 ? CompletableFuture.completedFuture(Set.copyOf(messages))
@@ -48,22 +50,31 @@ final class DeadLetterWriter {
 
     /** Returns the messages whose records no longer exist. */
     private CompletionStage<Set<MessageLocation>> append(
-            ShareEffect.WriteDeadLetters effect, String topic, PartitionKey target, Map<MessageLocation, Optional<StoredRecord>> records) {
+            ShareEffect.WriteDeadLetters effect,
+            String topic,
+            PartitionKey target,
+            Map<MessageLocation, Optional<StoredRecord>> records) {
         List<StoredRecord> letters = new ArrayList<>();
         Set<MessageLocation> lost = new HashSet<>();
         for (ShareEffect.FailedMessage message : effect.messages()) {
             MessageLocation at = message.location();
             if (!records.containsKey(at)) {
-                throw new IllegalStateException("cannot read partition " + at.partition().partition() + " of " + topic);
+                throw new IllegalStateException(
+                        "cannot read partition " + at.partition().partition() + " of " + topic);
             }
             var headers = new DeadLetterHeaders(
-                    effect.group(), topic, at.partition().partition(), at.offset(), message.reason(), message.retryCount());
+                    effect.group(),
+                    topic,
+                    at.partition().partition(),
+                    at.offset(),
+                    message.reason(),
+                    message.retryCount());
             records.get(at).ifPresentOrElse(record -> letters.add(headers.addTo(record)), () -> lost.add(at));
         }
         return producer.write(effect.write(), target, letters).thenApply(result -> {
             if (result.status() != WriteResult.Status.WRITTEN) {
-                throw new IllegalStateException(
-                        "cannot write to " + DeadLetterHeaders.topicOf(topic) + ": " + result.status() + " " + result.reason());
+                throw new IllegalStateException("cannot write to " + DeadLetterHeaders.topicOf(topic) + ": "
+                        + result.status() + " " + result.reason());
             }
             return lost;
         });

@@ -29,17 +29,25 @@ public final class MessageReader {
      * @return the record of each message, or empty if it no longer exists. A message is missing from the map if it did
      *     not fit, or if its partition is unavailable.
      */
-    public CompletionStage<Map<MessageLocation, Optional<StoredRecord>>> read(List<MessageLocation> messages, int bytesMax) {
+    public CompletionStage<Map<MessageLocation, Optional<StoredRecord>>> read(
+            List<MessageLocation> messages, int bytesMax) {
         Map<MessageLocation, Optional<StoredRecord>> found = new ConcurrentHashMap<>();
         List<CompletableFuture<?>> reads = new ArrayList<>();
-        messages.stream().collect(Collectors.groupingBy(MessageLocation::payloadPartition)).forEach((partition, wanted) -> reads.add(
-                reader.readAt(partition, wanted.stream().map(MessageLocation::payloadOffset).toList(), bytesMax)
+        messages.stream()
+                .collect(Collectors.groupingBy(MessageLocation::payloadPartition))
+                .forEach((partition, wanted) -> reads.add(reader.readAt(
+                                partition,
+                                wanted.stream()
+                                        .map(MessageLocation::payloadOffset)
+                                        .toList(),
+                                bytesMax)
                         .thenAccept(result -> collect(wanted, result, found))
                         .toCompletableFuture()));
         return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new)).handle((done, failure) -> found);
     }
 
-    private static void collect(List<MessageLocation> wanted, ReadResult result, Map<MessageLocation, Optional<StoredRecord>> found) {
+    private static void collect(
+            List<MessageLocation> wanted, ReadResult result, Map<MessageLocation, Optional<StoredRecord>> found) {
         Map<Long, StoredRecord> byOffset = new HashMap<>();
         result.records().forEach(record -> byOffset.put(record.offset(), record));
         for (MessageLocation message : wanted) {
@@ -47,7 +55,9 @@ public final class MessageReader {
                 found.put(
                         message,
                         Optional.ofNullable(byOffset.get(message.payloadOffset()))
-                                .map(record -> message.redriven() ? DeadLetterHeaders.restore(record, message.offset()) : record));
+                                .map(record -> message.redriven()
+                                        ? DeadLetterHeaders.restore(record, message.offset())
+                                        : record));
             }
         }
     }

@@ -24,9 +24,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
-
 import java.util.function.ObjLongConsumer;
+import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 
 /** The definition of the share coordinator for the coordinator runtime. Thread-safe. */
@@ -42,7 +41,8 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
     private final Set<ShareStateMachine> loaded = ConcurrentHashMap.newKeySet();
 
     /** @param counter receives the number of messages with an outcome, once that is durable */
-    public ShareCoordinator(ShareLimits limits, int brokerId, LongSupplier wallMillis, ObjLongConsumer<ShareEffect.Outcome> counter) {
+    public ShareCoordinator(
+            ShareLimits limits, int brokerId, LongSupplier wallMillis, ObjLongConsumer<ShareEffect.Outcome> counter) {
         this.limits = limits;
         this.brokerId = brokerId;
         this.wallMillis = wallMillis;
@@ -50,11 +50,16 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
     }
 
     /** Supplies the access to other partitions, which is created later. Effects wait for it. */
-    public void connect(Supplier<ClusterMetadata> metadata, PartitionReader reader, InternalProducer producer, ControllerClient controller) {
+    public void connect(
+            Supplier<ClusterMetadata> metadata,
+            PartitionReader reader,
+            InternalProducer producer,
+            ControllerClient controller) {
         TopicResolver topics = new TopicResolver(metadata);
-        scanner.complete(new ShareScanner(topics, reader, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
-        deadLetters.complete(
-                new DeadLetterWriter(topics, new DeadLetterTopics(metadata, controller), new MessageReader(reader), producer));
+        scanner.complete(
+                new ShareScanner(topics, reader, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
+        deadLetters.complete(new DeadLetterWriter(
+                topics, new DeadLetterTopics(metadata, controller), new MessageReader(reader), producer));
     }
 
     /** Returns the sum of one figure over this broker's coordinators. */

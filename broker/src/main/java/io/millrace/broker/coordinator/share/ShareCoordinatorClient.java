@@ -2,8 +2,10 @@ package io.millrace.broker.coordinator.share;
 
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient;
+import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.broker.coordinator.runtime.CoordinatorJson;
 import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
 import io.millrace.broker.coordinator.share.state.ShareReply;
 import io.millrace.broker.coordinator.share.state.ShareSettings;
 import io.millrace.broker.error.ApiError;
@@ -21,9 +23,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-
-import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
-import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
 
 /**
  * The client of the share coordinators. {@link ShareCommand} describes the operations. They fail with an
@@ -72,8 +71,8 @@ public final class ShareCoordinatorClient {
         for (int i = 0; i < actions.size(); i += ACTIONS_PER_COMMAND) {
             var command = new ShareCommand.Settle(
                     group, memberId, actions.subList(i, Math.min(actions.size(), i + ACTIONS_PER_COMMAND)));
-            result = result.thenCompose(
-                    notLeased -> send(command, CommandKind.WRITE, 0, deadlineMillis).thenApply(reply -> {
+            result = result.thenCompose(notLeased -> send(command, CommandKind.WRITE, 0, deadlineMillis)
+                    .thenApply(reply -> {
                         notLeased.addAll(((ShareReply.Settled) reply).notLeased());
                         return notLeased;
                     }));
@@ -88,7 +87,10 @@ public final class ShareCoordinatorClient {
             throw error.asException();
         });
         RecordFilter.compile(changes.getOrDefault(ShareSettings.FILTER, ""));
-        return create(new ShareCommand.Alter(group, changes, reset.stream().distinct().toList(), nonce()), deadlineMillis)
+        return create(
+                        new ShareCommand.Alter(
+                                group, changes, reset.stream().distinct().toList(), nonce()),
+                        deadlineMillis)
                 .thenApply(ShareReply.Described.class::cast);
     }
 
@@ -114,21 +116,24 @@ public final class ShareCoordinatorClient {
                     coordinators.send(topic, i, new ShareCommand.ListGroups(""), CommandKind.READ, 0, deadlineMillis),
                     (groups, reply) -> Stream.concat(groups, ((ShareReply.Listed) accepted(reply)).groups().stream()));
         }
-        return all.thenApply(groups ->
-                groups.sorted(Comparator.comparing(ShareReply.GroupSummary::group)).toList());
+        return all.thenApply(groups -> groups.sorted(Comparator.comparing(ShareReply.GroupSummary::group))
+                .toList());
     }
 
     private CompletionStage<ShareReply> create(ShareCommand command, long deadlineMillis) {
         return coordinators
                 .ensureTopic(Math.max(1, deadlineMillis - gateway.nowMillis()))
-                .thenCompose(topic -> send(topic, command, CommandKind.IDEMPOTENT_WRITE, Long.MAX_VALUE, deadlineMillis));
+                .thenCompose(
+                        topic -> send(topic, command, CommandKind.IDEMPOTENT_WRITE, Long.MAX_VALUE, deadlineMillis));
     }
 
-    private CompletionStage<ShareReply> send(ShareCommand command, CommandKind kind, long waitMillis, long deadlineMillis) {
+    private CompletionStage<ShareReply> send(
+            ShareCommand command, CommandKind kind, long waitMillis, long deadlineMillis) {
         return coordinators
                 .topic()
                 .map(topic -> send(topic, command, kind, waitMillis, deadlineMillis))
-                .orElseGet(() -> CompletableFuture.failedFuture(new ApiError.UnknownGroup(command.group()).asException()));
+                .orElseGet(
+                        () -> CompletableFuture.failedFuture(new ApiError.UnknownGroup(command.group()).asException()));
     }
 
     private CompletionStage<ShareReply> send(

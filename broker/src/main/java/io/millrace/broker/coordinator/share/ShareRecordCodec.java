@@ -25,7 +25,8 @@ final class ShareRecordCodec implements RecordCodec<ShareRecord> {
         if (value.isEmpty()) {
             throw new IOException("the record is empty");
         }
-        StoredShareRecord stored = StoredShareRecord.parser().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
+        StoredShareRecord stored =
+                StoredShareRecord.parser().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
         if (stored.hasGroup()) {
             ShareSettings.of(stored.getGroup().getOverridesMap()); // fails here, where it damages only this group
         }
@@ -36,6 +37,7 @@ final class ShareRecordCodec implements RecordCodec<ShareRecord> {
 
     @Override
     public ShareRecord damaged(String group) {
-        return new ShareRecord(group, StoredShareRecord.newBuilder().setDamaged(true).build());
+        return new ShareRecord(
+                group, StoredShareRecord.newBuilder().setDamaged(true).build());
     }
 }

@@ -19,10 +19,9 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
-import org.jspecify.annotations.Nullable;
-
 import net.jpountz.xxhash.XXHash64;
 import net.jpountz.xxhash.XXHashFactory;
+import org.jspecify.annotations.Nullable;
 
 /** The performer of {@link ShareEffect.Scan}. Thread-safe. */
 final class ShareScanner {
@@ -46,11 +45,20 @@ final class ShareScanner {
         if (topic == null) {
             return CompletableFuture.completedFuture(nothingBefore(scan, scan.offset()));
         } else if (scan.offset() < 0) {
-            return reader.offsets(scan.partition()).thenApply(offsets -> nothingBefore(
-                    scan, scan.offset() == ShareEffect.LATEST ? offsets.lastStableOffset() : offsets.logStartOffset()));
+            return reader.offsets(scan.partition())
+                    .thenApply(offsets -> nothingBefore(
+                            scan,
+                            scan.offset() == ShareEffect.LATEST
+                                    ? offsets.lastStableOffset()
+                                    : offsets.logStartOffset()));
         }
         return reader.read(
-                scan.partition(), scan.offset(), scan.recordsMax(), READ_BYTES, scan.waitMillis(), read -> select(scan, topic, read));
+                scan.partition(),
+                scan.offset(),
+                scan.recordsMax(),
+                READ_BYTES,
+                scan.waitMillis(),
+                read -> select(scan, topic, read));
     }
 
     private static ShareCommand nothingBefore(ShareEffect.Scan scan, long offset) {
@@ -66,8 +74,12 @@ final class ShareScanner {
                 next = record.offset();
                 break;
             } else if (filter.test(record) == RecordFilter.Result.MATCH) {
-                locate(scan, topic, record).ifPresent(location -> messages.add(new ShareCommand.ScannedMessage(
-                        location, hash(topic, record.key()), record.timestampMillis(), InternalProducer.sizeOf(record))));
+                locate(scan, topic, record)
+                        .ifPresent(location -> messages.add(new ShareCommand.ScannedMessage(
+                                location,
+                                hash(topic, record.key()),
+                                record.timestampMillis(),
+                                InternalProducer.sizeOf(record))));
             }
         }
         onFilterFailures.accept(filter.failures());
@@ -79,7 +91,8 @@ final class ShareScanner {
             return Optional.of(new MessageLocation(scan.partition(), record.offset()));
         }
         return DeadLetterHeaders.parse(record)
-                .filter(letter -> letter.group().equals(scan.group()) && letter.topic().equals(topic.name()))
+                .filter(letter ->
+                        letter.group().equals(scan.group()) && letter.topic().equals(topic.name()))
                 .map(letter -> new MessageLocation(
                         // The topic may have been recreated with fewer partitions.
                         new PartitionKey(topic.id(), letter.partition() % topic.partitionCount()),

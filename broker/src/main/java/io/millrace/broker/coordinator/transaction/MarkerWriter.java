@@ -1,18 +1,12 @@
 package io.millrace.broker.coordinator.transaction;
 
-import io.millrace.broker.coordinator.transfer.TopicResolver;
-
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.error.ApiError;
+import io.millrace.broker.coordinator.transfer.TopicResolver;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.protocol.record.TransactionMarker;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongSupplier;
@@ -41,9 +35,11 @@ public final class MarkerWriter {
     /** Succeeds when the marker is committed, or at once if the topic has been deleted. */
     CompletionStage<?> write(PartitionKey partition, TransactionMarker marker) {
         PartitionRequest request = new PartitionRequest.WriteMarker(marker, wallMillis.getAsLong());
-        return CompletableFuture.completedFuture(partition).thenApply(topics::target).thenCompose(target -> target.isPresent()
-                ? gateway.send(target.get(), request, deadlineMillis()).response()
-                : CompletableFuture.completedFuture(null));
+        return CompletableFuture.completedFuture(partition)
+                .thenApply(topics::target)
+                .thenCompose(target -> target.isPresent()
+                        ? gateway.send(target.get(), request, deadlineMillis()).response()
+                        : CompletableFuture.completedFuture(null));
     }
 
     CompletionStage<?> write(String group, TransactionMarker marker) {

@@ -72,7 +72,8 @@ public final class InternalProducer {
     }
 
     private TargetRules rules(TopicMetadata topic, TopicSettings settings) {
-        int limit = Math.min(messageBytesMax.getAsInt(), settings.messageBytesMax().orElse(Integer.MAX_VALUE));
+        int limit =
+                Math.min(messageBytesMax.getAsInt(), settings.messageBytesMax().orElse(Integer.MAX_VALUE));
         return new TargetRules(topic.partitionCount(), limit, settings.isCompacted());
     }
 
@@ -91,15 +92,15 @@ public final class InternalProducer {
         return messages.stream().mapToLong(InternalProducer::sizeOf).sum();
     }
 
-    private CompletionStage<WriteResult> attempt(
-            WriteId id, PartitionKey partition, List<StoredRecord> messages) {
+    private CompletionStage<WriteResult> attempt(WriteId id, PartitionKey partition, List<StoredRecord> messages) {
         TopicMetadata topic = topics.find(partition.topicId()).orElse(null);
         if (topic == null) {
             return CompletableFuture.completedFuture(WriteResult.TOPIC_DELETED);
         }
         TopicSettings settings = TopicSettings.of(topic.settings());
         long now = wallMillis.getAsLong();
-        RecordBatchBuilder builder = new RecordBatchBuilder(batchBytesMax - (int) ContentHashes.sizeBytes(messages.size()))
+        RecordBatchBuilder builder = new RecordBatchBuilder(
+                        batchBytesMax - (int) ContentHashes.sizeBytes(messages.size()))
                 .producer(id.producerId(), id.epoch(), 0);
         SortedMap<Integer, String> rejected = new TreeMap<>();
         for (int i = 0; i < messages.size(); i++) {

@@ -65,7 +65,8 @@ public final class PartitionReader {
             int bytesMax,
             long waitMillis,
             Function<ReadResult, T> then) {
-        return pool.submit(0, () -> fetch(partition, new Selection(offset, null, recordsMax, bytesMax), waitMillis, then));
+        return pool.submit(
+                0, () -> fetch(partition, new Selection(offset, null, recordsMax, bytesMax), waitMillis, then));
     }
 
     /** Reads the records at some offsets. Those from the result's next offset on did not fit, or are not stable yet. */
@@ -81,8 +82,8 @@ public final class PartitionReader {
     public CompletionStage<PartitionReply.Offsets> offsets(PartitionKey partition) {
         return CompletableFuture.completedFuture(partition)
                 .thenCompose(key -> gateway.send(
-                                topics.target(key)
-                                        .orElseThrow(() -> new ApiError.UnknownTopic("id " + key.topicId()).asException()),
+                                topics.target(key).orElseThrow(() -> new ApiError.UnknownTopic("id " + key.topicId())
+                                        .asException()),
                                 new PartitionRequest.Offsets(OptionalLong.empty(), ReadMode.LEADER),
                                 gateway.nowMillis() + ATTEMPT_TIMEOUT_MILLIS)
                         .response())
@@ -104,7 +105,8 @@ public final class PartitionReader {
                 .<CompletionStage<T>>handle((reply, thrown) -> {
                     if (thrown == null) {
                         PartitionReply.Fetched fetched = (PartitionReply.Fetched) reply;
-                        return pool.submit(fetched.batches().sizeBytes(), () -> decode(partition, selection, fetched, then));
+                        return pool.submit(
+                                fetched.batches().sizeBytes(), () -> decode(partition, selection, fetched, then));
                     } else if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof ApiError.OffsetOutOfRange range
                             && from < range.earliest()) {
@@ -151,7 +153,9 @@ public final class PartitionReader {
         /** Returns false if it stopped at a record that does not fit. */
         boolean addAll(List<RecordBatch> batches) {
             for (RecordBatch batch : batches) {
-                boolean isWanted = wanted == null || !wanted.subSet(batch.baseOffset(), batch.nextOffset()).isEmpty();
+                boolean isWanted = wanted == null
+                        || !wanted.subSet(batch.baseOffset(), batch.nextOffset())
+                                .isEmpty();
                 if (isWanted && !batch.isControl() && !add(batch.cursor())) {
                     return false;
                 }

@@ -50,8 +50,18 @@ import java.util.function.BooleanSupplier;
 /** All gRPC services of a broker, as a protocol of the client port. Thread-safe. */
 public final class GrpcServer implements ClientProtocol {
     /** The methods whose responses are reserved in the response memory. */
-    private static final Set<String> RECORD_METHODS =
-            Set.of("Produce", "ProduceStream", "ScheduleMessages", "PrepareMessage", "DescribeScheduledMessage", "PollMessageChecks", "Fetch", "FetchStream", "Subscribe", "Consume", "Receive");
+    private static final Set<String> RECORD_METHODS = Set.of(
+            "Produce",
+            "ProduceStream",
+            "ScheduleMessages",
+            "PrepareMessage",
+            "DescribeScheduledMessage",
+            "PollMessageChecks",
+            "Fetch",
+            "FetchStream",
+            "Subscribe",
+            "Consume",
+            "Receive");
 
     /** The heap per open call. An idle stream needs about 18 KiB, so all calls use under a third of the heap. */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;

@@ -38,7 +38,11 @@ final class QueueGrpcService implements QueueServicePowerApi {
     @Override
     public Source<ReceiveResponse, NotUsed> receive(Source<ReceiveRequest, NotUsed> requests, Metadata metadata) {
         return apis.streams()
-                .receive(requests, CallContexts.of(metadata), accounts.accountOf(metadata), accounts.backlogOf(metadata));
+                .receive(
+                        requests,
+                        CallContexts.of(metadata),
+                        accounts.accountOf(metadata),
+                        accounts.backlogOf(metadata));
     }
 
     @Override
@@ -47,7 +51,8 @@ final class QueueGrpcService implements QueueServicePowerApi {
     }
 
     @Override
-    public CompletionStage<ShareGroupDescription> describeShareGroup(DescribeShareGroupRequest request, Metadata metadata) {
+    public CompletionStage<ShareGroupDescription> describeShareGroup(
+            DescribeShareGroupRequest request, Metadata metadata) {
         return apis.admin().describeShareGroup(request, CallContexts.of(metadata));
     }
 
@@ -57,7 +62,8 @@ final class QueueGrpcService implements QueueServicePowerApi {
     }
 
     @Override
-    public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(DeleteShareGroupRequest request, Metadata metadata) {
+    public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(
+            DeleteShareGroupRequest request, Metadata metadata) {
         return apis.admin().deleteShareGroup(request, CallContexts.of(metadata));
     }
 
@@ -72,12 +78,14 @@ final class QueueGrpcService implements QueueServicePowerApi {
     }
 
     @Override
-    public CompletionStage<RedriveDeadLettersResponse> redriveDeadLetters(RedriveDeadLettersRequest request, Metadata metadata) {
+    public CompletionStage<RedriveDeadLettersResponse> redriveDeadLetters(
+            RedriveDeadLettersRequest request, Metadata metadata) {
         return apis.deadLetters().redriveDeadLetters(request, CallContexts.of(metadata));
     }
 
     @Override
-    public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(PurgeDeadLettersRequest request, Metadata metadata) {
+    public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(
+            PurgeDeadLettersRequest request, Metadata metadata) {
         return apis.deadLetters().purgeDeadLetters(request, CallContexts.of(metadata));
     }
 }

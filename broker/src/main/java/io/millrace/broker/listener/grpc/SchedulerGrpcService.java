@@ -27,22 +27,26 @@ final class SchedulerGrpcService implements SchedulerServicePowerApi {
     }
 
     @Override
-    public CompletionStage<ScheduleMessagesResponse> scheduleMessages(ScheduleMessagesRequest request, Metadata metadata) {
+    public CompletionStage<ScheduleMessagesResponse> scheduleMessages(
+            ScheduleMessagesRequest request, Metadata metadata) {
         return api.scheduleMessages(request, CallContexts.of(metadata));
     }
 
     @Override
-    public CompletionStage<ScheduledMessage> cancelScheduledMessage(CancelScheduledMessageRequest request, Metadata metadata) {
+    public CompletionStage<ScheduledMessage> cancelScheduledMessage(
+            CancelScheduledMessageRequest request, Metadata metadata) {
         return api.cancelScheduledMessage(request, CallContexts.of(metadata));
     }
 
     @Override
-    public CompletionStage<ScheduledMessage> describeScheduledMessage(DescribeScheduledMessageRequest request, Metadata metadata) {
+    public CompletionStage<ScheduledMessage> describeScheduledMessage(
+            DescribeScheduledMessageRequest request, Metadata metadata) {
         return api.describeScheduledMessage(request, CallContexts.of(metadata), accounts.accountOf(metadata));
     }
 
     @Override
-    public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(ListScheduledMessagesRequest request, Metadata metadata) {
+    public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(
+            ListScheduledMessagesRequest request, Metadata metadata) {
         return api.listScheduledMessages(request, CallContexts.of(metadata));
     }
 
@@ -57,7 +61,8 @@ final class SchedulerGrpcService implements SchedulerServicePowerApi {
     }
 
     @Override
-    public CompletionStage<PollMessageChecksResponse> pollMessageChecks(PollMessageChecksRequest request, Metadata metadata) {
+    public CompletionStage<PollMessageChecksResponse> pollMessageChecks(
+            PollMessageChecksRequest request, Metadata metadata) {
         return api.pollMessageChecks(request, CallContexts.of(metadata), accounts.accountOf(metadata));
     }
 }

@@ -112,7 +112,10 @@ final class JsonActions {
                 Operation.ALTER_CONFIGS,
                 AlterBrokerConfigRequest.getDefaultInstance(),
                 cluster::alterBrokerConfig);
-        actions.add("cancel-scheduled", CancelScheduledMessageRequest.getDefaultInstance(), apis.scheduler()::cancelScheduledMessage);
+        actions.add(
+                "cancel-scheduled",
+                CancelScheduledMessageRequest.getDefaultInstance(),
+                apis.scheduler()::cancelScheduledMessage);
         actions.add("create-route", CreateRouteRequest.getDefaultInstance(), apis.routes()::createRoute);
         actions.add("pause-route", RouteRequest.getDefaultInstance(), apis.routes()::pauseRoute);
         actions.add("resume-route", RouteRequest.getDefaultInstance(), apis.routes()::resumeRoute);

@@ -10,10 +10,13 @@ final class RouteEndpoints {
 
     static List<HttpEndpoint> endpoints(RouteApi api) {
         return List.of(
-                HttpEndpoint.asyncJson(
-                        "/api/v1/routes", request -> api.listRoutes(request.caller()).thenApply(ProtoJson::fields)),
+                HttpEndpoint.asyncJson("/api/v1/routes", request -> api.listRoutes(request.caller())
+                        .thenApply(ProtoJson::fields)),
                 HttpEndpoint.asyncJson("/api/v1/routes/{route}", request -> api.describeRoute(
-                                RouteRequest.newBuilder().setName(request.parameter(0)).build(), request.caller())
+                                RouteRequest.newBuilder()
+                                        .setName(request.parameter(0))
+                                        .build(),
+                                request.caller())
                         .thenApply(ProtoJson::fields)));
     }
 }

@@ -11,9 +11,13 @@ final class SchedulerEndpoints {
     static List<HttpEndpoint> endpoints(SchedulerApi api) {
         return List.of(
                 HttpEndpoint.asyncJson("/api/v1/topics/{topic}/scheduled", request -> api.listScheduledMessages(
-                                ListScheduledMessagesRequest.newBuilder().setTopic(request.parameter(0)).build(), request.caller())
+                                ListScheduledMessagesRequest.newBuilder()
+                                        .setTopic(request.parameter(0))
+                                        .build(),
+                                request.caller())
                         .thenApply(ProtoJson::fields)),
-                HttpEndpoint.asyncJson("/api/v1/scheduled/{message}",
-                        request -> api.describe(request.parameter(0), request.caller()).thenApply(ProtoJson::fields)));
+                HttpEndpoint.asyncJson(
+                        "/api/v1/scheduled/{message}", request -> api.describe(request.parameter(0), request.caller())
+                                .thenApply(ProtoJson::fields)));
     }
 }

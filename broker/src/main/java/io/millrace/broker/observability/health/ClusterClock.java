@@ -110,7 +110,10 @@ public final class ClusterClock {
         }
         long monotonic = monotonicMillis();
         long localOffset = wallMillis() - monotonic;
-        long[] offsets = LongStream.concat(LongStream.of(localOffset), others.stream().mapToLong(it -> it.closestTo(localOffset))).sorted().toArray();
+        long[] offsets = LongStream.concat(
+                        LongStream.of(localOffset), others.stream().mapToLong(it -> it.closestTo(localOffset)))
+                .sorted()
+                .toArray();
         return monotonic + offsets[offsets.length / 2];
     }
 

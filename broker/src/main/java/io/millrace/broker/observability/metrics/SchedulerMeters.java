@@ -30,8 +30,11 @@ public final class SchedulerMeters implements SchedulerCoordinator.Observer {
         }
         this.deleted = outcomeCounter("topic_deleted");
         this.lateness = Timer.builder("millrace.scheduler.lateness")
-                .description("Time from the requested delivery time of a delayed message until its delivery is recorded.")
-                .serviceLevelObjectives(LongStream.of(25, 50, 100, 250, 1_000, 10_000, 60_000).mapToObj(Duration::ofMillis).toArray(Duration[]::new))
+                .description(
+                        "Time from the requested delivery time of a delayed message until its delivery is recorded.")
+                .serviceLevelObjectives(LongStream.of(25, 50, 100, 250, 1_000, 10_000, 60_000)
+                        .mapToObj(Duration::ofMillis)
+                        .toArray(Duration[]::new))
                 .register(registry);
     }
 

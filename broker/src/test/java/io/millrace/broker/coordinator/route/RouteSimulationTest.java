@@ -61,7 +61,9 @@ class RouteSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void plantedBugIsFound(Bug bug) {
-        assertThatThrownBy(() -> run(bug, 200)).isInstanceOf(AssertionError.class).hasMessageContaining("copies");
+        assertThatThrownBy(() -> run(bug, 200))
+                .isInstanceOf(AssertionError.class)
+                .hasMessageContaining("copies");
     }
 
     private static void run(Bug bug, int seeds) {
@@ -98,12 +100,24 @@ class RouteSimulationTest {
 
         void check() {
             RuntimeBug<RouteRecord> planted = new RuntimeBug<>(
-                    false, bug == Bug.WRITE_BEFORE_COMMIT, false, false,
-                    record -> bug == Bug.INTENT_NOT_STORED && record instanceof RouteRecord.Progress it && !it.pending().isEmpty(),
+                    false,
+                    bug == Bug.WRITE_BEFORE_COMMIT,
+                    false,
+                    false,
+                    record -> bug == Bug.INTENT_NOT_STORED
+                            && record instanceof RouteRecord.Progress it
+                            && !it.pending().isEmpty(),
                     record -> bug == Bug.PROGRESS_NOT_IN_CHECKPOINT && record instanceof RouteRecord.Progress);
-            var coordinator = new SimulatedCoordinator<>(network, new RouteCoordinator(), planted, this::start, record -> {});
-            coordinator.start(new RouteStateMachine().handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)), 0).records(), 200);
-            network.faultEvery(300, () -> coordinator.handle(new RouteCommand.SetPaused("r", "id", network.chance(0.3)), reply -> {}));
+            var coordinator =
+                    new SimulatedCoordinator<>(network, new RouteCoordinator(), planted, this::start, record -> {});
+            coordinator.start(
+                    new RouteStateMachine()
+                            .handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)), 0)
+                            .records(),
+                    200);
+            network.faultEvery(
+                    300,
+                    () -> coordinator.handle(new RouteCommand.SetPaused("r", "id", network.chance(0.3)), reply -> {}));
             network.faultEvery(1_000, () -> targetPartitions++);
             network.runFor(4_000);
             network.heal();
@@ -111,8 +125,10 @@ class RouteSimulationTest {
             coordinator.handle(new RouteCommand.SetPaused("r", "id", false), reply -> {});
             network.runFor(5_000);
 
-            List<StoredRecord> expected =
-                    sources.stream().flatMap(List::stream).filter(it -> it.key() != null).toList();
+            List<StoredRecord> expected = sources.stream()
+                    .flatMap(List::stream)
+                    .filter(it -> it.key() != null)
+                    .toList();
             assertThat(targets.values().stream().flatMap(it -> it.records().stream()))
                     .as("copies, seed %d", seed)
                     .containsExactlyInAnyOrderElementsOf(expected);
@@ -144,8 +160,13 @@ class RouteSimulationTest {
                     ReadResult read = new ReadResult(source.subList(from, to), to, 0, RECORDS, false);
                     respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true)));
                 }
-                case COPY -> copy(
-                        step, step.progress().pending().stream().map(it -> source.get(it.intValue())).toList(), respond);
+                case COPY ->
+                    copy(
+                            step,
+                            step.progress().pending().stream()
+                                    .map(it -> source.get(it.intValue()))
+                                    .toList(),
+                            respond);
             }
         }
 
@@ -163,9 +184,10 @@ class RouteSimulationTest {
                     write.run();
                 }
             }
-            respond.accept(timedOut && bug != Bug.TIMEOUT_IS_SUCCESS
-                    ? new StepResult.Failed("timeout")
-                    : new StepResult.Copied(new RouteCounts(records.size(), 0, 0, 0, "")));
+            respond.accept(
+                    timedOut && bug != Bug.TIMEOUT_IS_SUCCESS
+                            ? new StepResult.Failed("timeout")
+                            : new StepResult.Copied(new RouteCounts(records.size(), 0, 0, 0, "")));
         }
 
         void write(WriteId id, int partition, List<StoredRecord> records) {
@@ -173,7 +195,13 @@ class RouteSimulationTest {
                     partition, p -> new Target(new ProducerState(Optional.empty()), new ArrayList<>()));
             WriteId shifted = new WriteId(id.writer(), id.number() + Short.MAX_VALUE - 5); // so that the epoch wraps
             var batch = Optional.of(new ProducerBatch(shifted.producerId(), shifted.epoch(), 0, records.size()));
-            if (target.producers().propose(batch, records.size(), List.of(), target.records().size(), 0)
+            if (target.producers()
+                            .propose(
+                                    batch,
+                                    records.size(),
+                                    List.of(),
+                                    target.records().size(),
+                                    0)
                     instanceof WriteVerdict.Append) {
                 target.records().addAll(records);
             }

@@ -80,7 +80,8 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         this.coordinator = new SimulatedCoordinator<>(
                 network,
                 new SchedulerCoordinator(new SchedulerStateMachine.Limits(10_000, 200, 1), this, this),
-                new RuntimeBug<>(false, bug == Bug.EFFECT_BEFORE_COMMIT, false, false, this::isForgotten, record -> false),
+                new RuntimeBug<>(
+                        false, bug == Bug.EFFECT_BEFORE_COMMIT, false, false, this::isForgotten, record -> false),
                 (effect, report) -> later(() -> perform(effect, result -> later(() -> report.accept(result)))),
                 record -> {});
     }
@@ -123,7 +124,8 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
     }
 
     private static void verify(Sent message) {
-        MessageStatus status = message.decision.orElse(message.half ? MessageStatus.UNDECIDED : MessageStatus.DELIVERED);
+        MessageStatus status =
+                message.decision.orElse(message.half ? MessageStatus.UNDECIDED : MessageStatus.DELIVERED);
         if (status == MessageStatus.CANCELLED) {
             assertThat(message.written).as("cancelled").isEmpty();
         } else {
@@ -147,9 +149,12 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
 
     private void store(int token, boolean relative, long millis) {
         Sent message = sent.get(token);
-        var command = new SchedulerCommand.Store(message.topicId, new UUID(0, token),
+        var command = new SchedulerCommand.Store(
+                message.topicId,
+                new UUID(0, token),
                 List.of(new SchedulerCommand.NewMessage(token % 2, relative, millis, appendPayload(token), 50_000)),
-                message.half ? Optional.of(new IndexEntry.Half("g", 200, 0)) : Optional.empty(), 0);
+                message.half ? Optional.of(new IndexEntry.Half("g", 200, 0)) : Optional.empty(),
+                0);
         call(command, () -> store(token, relative, millis), reply -> {
             message.id = ((SchedulerReply.Stored) reply).firstId();
             if (random.nextInt(4) < (message.half ? 3 : 1)) {
@@ -161,22 +166,31 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
 
     private void decide(Sent message, boolean commit) {
         message.commitSent = commit;
-        call(commit ? new SchedulerCommand.Commit(message.topicId, message.id) : new SchedulerCommand.Cancel(message.topicId, message.id),
+        call(
+                commit
+                        ? new SchedulerCommand.Commit(message.topicId, message.id)
+                        : new SchedulerCommand.Cancel(message.topicId, message.id),
                 () -> decide(message, commit),
                 reply -> {
-                    message.decision = ((SchedulerReply.Found) reply).entries().stream().map(IndexEntry::status).findFirst();
+                    message.decision = ((SchedulerReply.Found) reply)
+                            .entries().stream().map(IndexEntry::status).findFirst();
                     assertThat(message.decision).as("unknown").isPresent();
                 });
     }
 
     private void call(SchedulerCommand command, Runnable retry, Consumer<SchedulerReply> onReply) {
-        network.<SchedulerReply>call(SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.read(command, respond),
-                result -> result.filter(reply -> !(reply instanceof SchedulerReply.Rejected)).ifPresentOrElse(onReply, retry));
+        network.<SchedulerReply>call(
+                SimulatedNetwork.Delivery.REPEATED,
+                respond -> coordinator.read(command, respond),
+                result -> result.filter(reply -> !(reply instanceof SchedulerReply.Rejected))
+                        .ifPresentOrElse(onReply, retry));
     }
 
     private boolean isForgotten(SchedulerRecord record) {
         return record instanceof SchedulerRecord.Entries it
-                ? bug == Bug.FORGET_CANCELLATION && it.entries().size() == 1 && it.entries().get(0).status() == MessageStatus.CANCELLED
+                ? bug == Bug.FORGET_CANCELLATION
+                        && it.entries().size() == 1
+                        && it.entries().get(0).status() == MessageStatus.CANCELLED
                 : bug == Bug.FORGET_REQUESTS && record instanceof SchedulerRecord.Request;
     }
 
@@ -218,17 +232,22 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
             assertThat(message.written).as("duplicate").isEmpty();
             message.written = Optional.of(entry.status());
             if (message.half) {
-                assertThat(message.commitSent || entry.status().needsDeadLetter()).as("not committed").isTrue();
+                assertThat(message.commitSent || entry.status().needsDeadLetter())
+                        .as("not committed")
+                        .isTrue();
             } else {
                 assertThat(now()).as("early").isGreaterThanOrEqualTo(message.earliestMillis);
-                assertThat(lastIds.merge(target + "@" + entry.dueMillis(), entry.id(), Math::max)).as("order").isEqualTo(entry.id());
+                assertThat(lastIds.merge(target + "@" + entry.dueMillis(), entry.id(), Math::max))
+                        .as("order")
+                        .isEqualTo(entry.id());
             }
         });
     }
 
     private Map<IndexEntry, Integer> read(List<IndexEntry> entries) {
         Map<IndexEntry, Integer> tokens = new LinkedHashMap<>();
-        entries.forEach(entry -> Optional.ofNullable(payloads.get(entry.payloadOffset())).ifPresent(token -> tokens.put(entry, token)));
+        entries.forEach(entry ->
+                Optional.ofNullable(payloads.get(entry.payloadOffset())).ifPresent(token -> tokens.put(entry, token)));
         return tokens;
     }
 

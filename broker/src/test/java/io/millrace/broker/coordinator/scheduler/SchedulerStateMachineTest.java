@@ -28,8 +28,8 @@ class SchedulerStateMachineTest implements SchedulerClock {
     private static final long TOPIC = 1;
     private static final Optional<IndexEntry.Half> HALF = Optional.of(new IndexEntry.Half("g", 100, 0));
 
-    private final SchedulerStateMachine machine = new SchedulerStateMachine(
-            new SchedulerTable(2), new SchedulerStateMachine.Limits(100, 1_000, 1), this, 0);
+    private final SchedulerStateMachine machine =
+            new SchedulerStateMachine(new SchedulerTable(2), new SchedulerStateMachine.Limits(100, 1_000, 1), this, 0);
     private final List<Effect> effects = new ArrayList<>();
     private long now = 1_000;
     private long offset;
@@ -66,9 +66,13 @@ class SchedulerStateMachineTest implements SchedulerClock {
         handle(request(0, 100, HALF, 0));
         for (int check = 0; check < 5; check++) {
             UUID waitKey = new UUID(1, check);
-            assertThat(machine.handle(new SchedulerCommand.AwaitChecks(TOPIC, "g", waitKey), now).deferral()).isPresent();
+            assertThat(machine.handle(new SchedulerCommand.AwaitChecks(TOPIC, "g", waitKey), now)
+                            .deferral())
+                    .isPresent();
             // A long outage uses up only one check.
-            assertThat(advance(5_000).completions()).extracting(StateChange.Completion::waitKey).containsExactly(waitKey);
+            assertThat(advance(5_000).completions())
+                    .extracting(StateChange.Completion::waitKey)
+                    .containsExactly(waitKey);
             assertThat(status(new SchedulerCommand.TakeChecks(TOPIC, "other"))).isEmpty();
             assertThat(status(new SchedulerCommand.TakeChecks(TOPIC, "g"))).containsExactly(MessageStatus.PREPARED);
             assertThat(status(new SchedulerCommand.TakeChecks(TOPIC, "g"))).isEmpty();
@@ -102,7 +106,8 @@ class SchedulerStateMachineTest implements SchedulerClock {
         store(0, 100);
         machine.metadataChanged(ClusterMetadata.EMPTY, now);
         assertThat(machine.pending()).isEqualTo(2);
-        assertThat(machine.metadataChanged(ClusterMetadata.EMPTY.skip(TOPIC), now).effects())
+        assertThat(machine.metadataChanged(ClusterMetadata.EMPTY.skip(TOPIC), now)
+                        .effects())
                 .contains(new SchedulerEffect.ReportDeleted(TOPIC, 2));
         handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(), Set.of()));
         assertThat(store(0, 0)).isInstanceOf(SchedulerReply.Rejected.class);
@@ -159,7 +164,8 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     private List<MessageStatus> status(SchedulerCommand command) {
-        return ((SchedulerReply.Found) handle(command)).entries().stream().map(IndexEntry::status).toList();
+        return ((SchedulerReply.Found) handle(command))
+                .entries().stream().map(IndexEntry::status).toList();
     }
 
     private StateChange<SchedulerRecord, SchedulerReply> advance(long millis) {
@@ -170,6 +176,9 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     private SchedulerEffect.Write lastWrite() {
-        return (SchedulerEffect.Write) effects.stream().filter(SchedulerEffect.Write.class::isInstance).reduce((a, b) -> b).orElseThrow();
+        return (SchedulerEffect.Write) effects.stream()
+                .filter(SchedulerEffect.Write.class::isInstance)
+                .reduce((a, b) -> b)
+                .orElseThrow();
     }
 }

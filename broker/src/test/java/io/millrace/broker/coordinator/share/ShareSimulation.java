@@ -1,26 +1,25 @@
 package io.millrace.broker.coordinator.share;
 
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.format.StoredShareRecord;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.share.state.MessageLocation;
 import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
 import io.millrace.broker.coordinator.share.state.ShareEffect;
 import io.millrace.broker.coordinator.share.state.ShareLimits;
 import io.millrace.broker.coordinator.share.state.ShareRecord;
 import io.millrace.broker.coordinator.share.state.ShareReply;
+import io.millrace.broker.coordinator.simulation.RuntimeBug;
+import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
-
-import io.millrace.broker.coordinator.format.StoredDelivery.Status;
-import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
-import io.millrace.broker.coordinator.simulation.RuntimeBug;
-import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
-import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 
 /**
  * A share group under failovers, checkpoints and network faults, with consumers that fail, stall and die. The checks use
@@ -99,7 +98,8 @@ final class ShareSimulation {
                         bug == Bug.FORGETS_EFFECTS_IN_FAILOVER,
                         false,
                         record -> isOmitted(record.value()),
-                        record -> bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS && record.value().hasMessages()),
+                        record -> bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS
+                                && record.value().hasMessages()),
                 this::perform,
                 record -> {});
     }
@@ -117,17 +117,23 @@ final class ShareSimulation {
                 .putOverrides("lease.ms", String.valueOf(LEASE_MILLIS))
                 .putOverrides("max.retries", String.valueOf(RETRIES))
                 .putOverrides("retry.backoff.ms", "20");
-        coordinator.start(List.of(new ShareRecord(GROUP, StoredShareRecord.newBuilder().setGroup(group).build())), 800);
+        coordinator.start(
+                List.of(new ShareRecord(
+                        GROUP, StoredShareRecord.newBuilder().setGroup(group).build())),
+                800);
         network.faultEvery(40, this::produce);
         for (String member : List.of("a", "b", "c")) {
             var topics = List.of(new ShareCommand.SubscribedTopic("t", TOPIC, partitions.size()));
-            network.every(500, () -> coordinator.handle(new ShareCommand.Heartbeat(GROUP, member, "", topics, ""), reply -> {}));
+            network.every(
+                    500,
+                    () -> coordinator.handle(new ShareCommand.Heartbeat(GROUP, member, "", topics, ""), reply -> {}));
             acquire(member);
         }
         network.runFor(8_000);
         network.heal();
         network.runFor(20_000);
-        partitions.forEach(log -> log.forEach(message -> check(message.processed || message.deadLettered, message, "was lost")));
+        partitions.forEach(
+                log -> log.forEach(message -> check(message.processed || message.deadLettered, message, "was lost")));
         var described = (ShareReply.Described) coordinator.inspect(new ShareCommand.Describe(GROUP));
         if (described.partitions().stream().anyMatch(partition -> partition.tracked() > 0)) {
             throw new Violation("the group is stuck: " + described.partitions());
@@ -137,18 +143,20 @@ final class ShareSimulation {
     private void produce() {
         int key = 1 + network.random.nextInt(8);
         List<History> log = partitions.get(key % 2);
-        log.add(new History(new MessageLocation(new PartitionKey(TOPIC, key % 2), log.size()), key, network.chance(0.15)));
+        log.add(new History(
+                new MessageLocation(new PartitionKey(TOPIC, key % 2), log.size()), key, network.chance(0.15)));
     }
 
     private void acquire(String member) {
         long sentMillis = network.nowMillis();
         var command = new ShareCommand.Acquire(GROUP, member, Set.of(TOPIC), Set.of(), 3, 1_000);
-        network.<ShareReply>call(SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command, respond), reply -> {
-            if (reply.orElse(null) instanceof ShareReply.Acquired acquired) {
-                acquired.leases().forEach(lease -> onDelivery(member, lease, sentMillis));
-            }
-            network.within(30, () -> acquire(member));
-        });
+        network.<ShareReply>call(
+                SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command, respond), reply -> {
+                    if (reply.orElse(null) instanceof ShareReply.Acquired acquired) {
+                        acquired.leases().forEach(lease -> onDelivery(member, lease, sentMillis));
+                    }
+                    network.within(30, () -> acquire(member));
+                });
     }
 
     private void onDelivery(String member, ShareReply.Lease lease, long requestedMillis) {
@@ -161,7 +169,8 @@ final class ShareSimulation {
             message.latestCount = count;
             message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
         }
-        for (History earlier : logOf(lease.location().partition()).subList(0, (int) lease.location().offset())) {
+        for (History earlier : logOf(lease.location().partition())
+                .subList(0, (int) lease.location().offset())) {
             if (ordered && earlier.key == message.key) {
                 check(earlier.processed || earlier.deadLettered, message, "overtook an earlier message of its key");
                 close(earlier);
@@ -177,8 +186,11 @@ final class ShareSimulation {
         Action action = succeeds ? Action.ACKNOWLEDGE : network.chance(0.2) ? Action.REJECT : Action.RELEASE;
         message.processed |= succeeds;
         message.heldUntilMillis = count == message.latestCount ? 0 : message.heldUntilMillis;
-        var command = new ShareCommand.Settle(GROUP, member, List.of(new ShareCommand.LeaseAction(
-                message.location.partition(), List.of(message.location.offset()), action, count, -1, "")));
+        var command = new ShareCommand.Settle(
+                GROUP,
+                member,
+                List.of(new ShareCommand.LeaseAction(
+                        message.location.partition(), List.of(message.location.offset()), action, count, -1, "")));
         network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
             if (succeeds && ((ShareReply.Settled) reply).notLeased().get(0).isEmpty()) {
                 check(!message.deadLettered, message, "was acknowledged as a dead letter");
@@ -196,7 +208,8 @@ final class ShareSimulation {
             network.<ShareCommand>callUntilDone(
                     respond -> {
                         ShareCommand.Scanned result = read(scan);
-                        if (result.nextOffset() > scan.offset() || network.nowMillis() > startMillis + scan.waitMillis()) {
+                        if (result.nextOffset() > scan.offset()
+                                || network.nowMillis() > startMillis + scan.waitMillis()) {
                             respond.accept(result);
                         }
                     },
@@ -222,7 +235,10 @@ final class ShareSimulation {
             lastWriteNumber = write.write().number();
             for (ShareEffect.FailedMessage failed : write.messages()) {
                 History message = historyOf(failed.location());
-                check(!message.deadLettered && !message.acknowledged, message, "became a dead letter after it was finished");
+                check(
+                        !message.deadLettered && !message.acknowledged,
+                        message,
+                        "became a dead letter after it was finished");
                 message.deadLettered = true;
                 deadLetters++;
                 close(message);

@@ -1,13 +1,13 @@
 package io.millrace.broker.coordinator.share;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 class ShareSimulationTest {
     private static final int FROM = Integer.getInteger("sim.shares.from", 0);
@@ -23,7 +23,8 @@ class ShareSimulationTest {
                 simulation.network.lastEvents().forEach(System.out::println);
                 throw new AssertionError("replay with -Dsim.shares.from=" + seed + " -Dsim.shares.seeds=1", e);
             }
-            assertThat(List.of(simulation.acknowledged / 50, simulation.deadLetters / 5, simulation.coordinator.failovers))
+            assertThat(List.of(
+                            simulation.acknowledged / 50, simulation.deadLetters / 5, simulation.coordinator.failovers))
                     .as("seed %d has enough events", seed)
                     .allMatch(count -> count > 0);
         }

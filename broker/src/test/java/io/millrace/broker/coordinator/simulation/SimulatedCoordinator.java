@@ -1,12 +1,10 @@
 package io.millrace.broker.coordinator.simulation;
 
-import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.CoordinatorType;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
-import io.millrace.broker.coordinator.transaction.state.TransactionRecord;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
@@ -124,7 +122,8 @@ public final class SimulatedCoordinator<C, R, P> {
     }
 
     private void apply(Leader target, StateChange<R, P> change) {
-        List<R> records = change.records().stream().filter(bug.omitsFromLog().negate()).toList();
+        List<R> records =
+                change.records().stream().filter(bug.omitsFromLog().negate()).toList();
         if (!records.isEmpty()) {
             write(target, new Write<>(records, false, () -> {}));
         }
@@ -231,9 +230,7 @@ public final class SimulatedCoordinator<C, R, P> {
         StateChange<R, P> resumed = next.machine.metadataChanged(ClusterMetadata.EMPTY, network.nowMillis());
         apply(
                 next,
-                bug.forgetsEffectsInFailover()
-                        ? new StateChange<>(resumed.records(), resumed.completions())
-                        : resumed);
+                bug.forgetsEffectsInFailover() ? new StateChange<>(resumed.records(), resumed.completions()) : resumed);
     }
 
     /** Returns the current coordinator's reply to a command, outside the network. */

@@ -30,7 +30,7 @@ public final class SimulatedNetwork {
     private record TraceLine(long atMillis, List<Object> parts) {}
 
     public final Random random;
-    
+
     private final PriorityQueue<Event> events =
             new PriorityQueue<>(Comparator.comparingLong(Event::atMillis).thenComparingLong(Event::order));
     private final Deque<TraceLine> trace = new ArrayDeque<>();
@@ -41,7 +41,7 @@ public final class SimulatedNetwork {
 
     public SimulatedNetwork(long seed) {
         this.random = new Random(new Random(seed).nextLong()); // similar seeds would start with similar values
-        
+
         this.faultRate = pick(List.of(0.005, 0.02, 0.06));
     }
 

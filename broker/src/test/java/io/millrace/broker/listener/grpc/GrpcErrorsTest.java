@@ -313,7 +313,12 @@ class GrpcErrorsTest {
                         "problem"),
                 row(new ApiError.ConsumerStalled(1), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
                 row(new ApiError.RequestTimedOut(), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
-                row(new ApiError.LeaseExpired("g"), Code.FAILED_PRECONDITION, ErrorReason.LEASE_EXPIRED, false, "group"),
+                row(
+                        new ApiError.LeaseExpired("g"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.LEASE_EXPIRED,
+                        false,
+                        "group"),
                 row(new ApiError.UnknownGroup("g"), Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, false, "group"),
                 row(
                         new ApiError.UnknownMember("g", "m"),
@@ -423,10 +428,25 @@ class GrpcErrorsTest {
                         false,
                         "limit_name",
                         "limit"),
-                row(new ApiError.UnknownScheduledMessage("t:1"), Code.NOT_FOUND, ErrorReason.UNKNOWN_SCHEDULED_MESSAGE, false, "id"),
-                row(new ApiError.TooManyScheduledMessages(1), Code.RESOURCE_EXHAUSTED, ErrorReason.TOO_MANY_SCHEDULED_MESSAGES, false, "limit"),
+                row(
+                        new ApiError.UnknownScheduledMessage("t:1"),
+                        Code.NOT_FOUND,
+                        ErrorReason.UNKNOWN_SCHEDULED_MESSAGE,
+                        false,
+                        "id"),
+                row(
+                        new ApiError.TooManyScheduledMessages(1),
+                        Code.RESOURCE_EXHAUSTED,
+                        ErrorReason.TOO_MANY_SCHEDULED_MESSAGES,
+                        false,
+                        "limit"),
                 row(new ApiError.UnknownRoute("r"), Code.NOT_FOUND, ErrorReason.UNKNOWN_ROUTE, false, "route"),
-                row(new ApiError.RouteAlreadyExists("r"), Code.ALREADY_EXISTS, ErrorReason.ROUTE_ALREADY_EXISTS, false, "route"),
+                row(
+                        new ApiError.RouteAlreadyExists("r"),
+                        Code.ALREADY_EXISTS,
+                        ErrorReason.ROUTE_ALREADY_EXISTS,
+                        false,
+                        "route"),
                 row(new ApiError.UnstableOffsets("g"), Code.UNAVAILABLE, ErrorReason.UNSTABLE_OFFSETS, true, "group"),
                 row(
                         new ApiError.InternalServerError("a1"),

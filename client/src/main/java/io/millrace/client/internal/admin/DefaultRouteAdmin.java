@@ -39,7 +39,9 @@ public final class DefaultRouteAdmin implements RouteAdmin {
     @Override
     public List<RouteDescription> list() {
         var response = caller.read(RouteServiceGrpc.getListRoutesMethod(), ListRoutesRequest.getDefaultInstance());
-        return Futures.await(response).getRoutesList().stream().map(DefaultRouteAdmin::description).toList();
+        return Futures.await(response).getRoutesList().stream()
+                .map(DefaultRouteAdmin::description)
+                .toList();
     }
 
     @Override

@@ -53,9 +53,12 @@ public final class DefaultQueueAdmin implements QueueAdmin {
 
     @Override
     public Map<String, String> alterGroup(String group, Map<String, String> changes, Collection<String> reset) {
-        var request = AlterShareGroupRequest.newBuilder().setGroup(group).putAllSettings(changes).addAllReset(reset);
-        return QueueResponses.sorted(
-                change(QueueServiceGrpc.getAlterShareGroupMethod(), request.build()).getSettingsMap());
+        var request = AlterShareGroupRequest.newBuilder()
+                .setGroup(group)
+                .putAllSettings(changes)
+                .addAllReset(reset);
+        return QueueResponses.sorted(change(QueueServiceGrpc.getAlterShareGroupMethod(), request.build())
+                .getSettingsMap());
     }
 
     @Override
@@ -82,7 +85,10 @@ public final class DefaultQueueAdmin implements QueueAdmin {
 
     @Override
     public DeadLetter deadLetter(String topic, int partition, long offset) {
-        var request = GetDeadLetterRequest.newBuilder().setTopic(topic).setPartition(partition).setOffset(offset);
+        var request = GetDeadLetterRequest.newBuilder()
+                .setTopic(topic)
+                .setPartition(partition)
+                .setOffset(offset);
         return QueueResponses.deadLetter(topic, read(QueueServiceGrpc.getGetDeadLetterMethod(), request.build()));
     }
 

@@ -113,8 +113,10 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         if (group.isEmpty() || topics.isEmpty()) {
             throw new IllegalArgumentException("A queue consumer needs a group name and at least one topic");
         }
-        QueueSubscription subscription =
-                QueueSubscription.newBuilder().setGroup(group).addAllTopics(topics).build();
+        QueueSubscription subscription = QueueSubscription.newBuilder()
+                .setGroup(group)
+                .addAllTopics(topics)
+                .build();
         QueueConnection.Connector connector = QueueConnection.connector(subscription, clientSettings, caller);
         return new DefaultQueueConsumer(settings, clientSettings, connector, caller.executor(), timers, random);
     }
@@ -133,8 +135,8 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     public List<QueueMessage> receive(int messagesMax, Duration timeout) {
         CompletableFuture<List<QueueMessage>> result = receiveAsync(messagesMax);
         try {
-            return Futures.await(
-                    result.completeOnTimeout(List.of(), Durations.bounded(timeout).toNanos(), TimeUnit.NANOSECONDS));
+            return Futures.await(result.completeOnTimeout(
+                    List.of(), Durations.bounded(timeout).toNanos(), TimeUnit.NANOSECONDS));
         } catch (MillraceException e) {
             // Messages that arrived together with an interrupt are still returned.
             if (result.cancel(false) || result.isCompletedExceptionally()) {

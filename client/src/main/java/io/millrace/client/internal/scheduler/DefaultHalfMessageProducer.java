@@ -86,7 +86,8 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
                 .setRecord(SchedulerConversions.toProto(record))
                 .setRequestId(UUID.randomUUID().toString());
         Optional.ofNullable(record.partition()).ifPresent(request::setPartition);
-        return Futures.await(caller.read(SchedulerServiceGrpc.getPrepareMessageMethod(), request.build())).getId();
+        return Futures.await(caller.read(SchedulerServiceGrpc.getPrepareMessageMethod(), request.build()))
+                .getId();
     }
 
     @Override
@@ -125,7 +126,10 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
             return;
         }
         if (failure.errorCode() != lastPollError) {
-            LOG.warn("Cannot poll the checks of group {}, retrying: {}", template.getProducerGroup(), failure.getMessage());
+            LOG.warn(
+                    "Cannot poll the checks of group {}, retrying: {}",
+                    template.getProducerGroup(),
+                    failure.getMessage());
         }
         lastPollError = failure.errorCode();
         timers.schedule(POLL_BACKOFF, this::poll);
@@ -138,11 +142,12 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
                 return;
             }
             Decision decision = checker.check(message.id(), message.record().get());
-            boolean inTime = switch (decision) {
-                case COMMIT -> commit(message.id());
-                case ROLLBACK -> rollback(message.id());
-                case UNKNOWN -> true;
-            };
+            boolean inTime =
+                    switch (decision) {
+                        case COMMIT -> commit(message.id());
+                        case ROLLBACK -> rollback(message.id());
+                        case UNKNOWN -> true;
+                    };
             if (!inTime) {
                 LOG.warn("The decision {} for half message {} came too late", decision, message.id());
             }

@@ -45,13 +45,17 @@ public final class DefaultScheduler implements Scheduler {
 
     @Override
     public CompletableFuture<List<ScheduleReceipt>> schedule(List<ProducerRecord> records, Duration delay) {
-        return send(records, DelayedMessage.newBuilder().setDelayMillis(millis(delay)).build());
+        return send(
+                records,
+                DelayedMessage.newBuilder().setDelayMillis(millis(delay)).build());
     }
 
     @Override
     public CompletableFuture<List<ScheduleReceipt>> schedule(List<ProducerRecord> records, Instant deliverAt) {
         long epochMillis = Math.max(0, millis(Duration.between(Instant.EPOCH, deliverAt)));
-        return send(records, DelayedMessage.newBuilder().setDeliverAtMillis(epochMillis).build());
+        return send(
+                records,
+                DelayedMessage.newBuilder().setDeliverAtMillis(epochMillis).build());
     }
 
     /** Rounds up, so that a message is never early. Saturates instead of overflowing. */
@@ -61,7 +65,8 @@ public final class DefaultScheduler implements Scheduler {
     }
 
     private CompletableFuture<List<ScheduleReceipt>> send(List<ProducerRecord> records, DelayedMessage time) {
-        List<String> topics = records.stream().map(ProducerRecord::topic).distinct().toList();
+        List<String> topics =
+                records.stream().map(ProducerRecord::topic).distinct().toList();
         if (topics.size() != 1) {
             throw new IllegalArgumentException("The records have the topics " + topics + ", but must have exactly one");
         }
@@ -75,8 +80,8 @@ public final class DefaultScheduler implements Scheduler {
         }
         return caller.read(SchedulerServiceGrpc.getScheduleMessagesMethod(), request.build())
                 .thenApply(response -> response.getReceiptsList().stream()
-                        .map(receipt ->
-                                new ScheduleReceipt(receipt.getId(), Instant.ofEpochMilli(receipt.getDeliverAtMillis())))
+                        .map(receipt -> new ScheduleReceipt(
+                                receipt.getId(), Instant.ofEpochMilli(receipt.getDeliverAtMillis())))
                         .toList());
     }
 

@@ -345,7 +345,11 @@ class DefaultQueueConsumerTest {
 
         void refuse(ErrorReason reason) {
             var result = SettlementResult.newBuilder();
-            result.addFailuresBuilder().setTopic("jobs").addOffsets(0).getErrorBuilder().setReason(reason);
+            result.addFailuresBuilder()
+                    .setTopic("jobs")
+                    .addOffsets(0)
+                    .getErrorBuilder()
+                    .setReason(reason);
             respond(result);
         }
 

@@ -57,7 +57,8 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         } else if (record instanceof RouteRecord.Progress progress) {
             RouteState route = routes.get(record.name());
             if (route != null) {
-                route.tasks.computeIfAbsent(progress.partition(), p -> new RouteState.Task(progress)).progress = progress;
+                route.tasks.computeIfAbsent(progress.partition(), p -> new RouteState.Task(progress)).progress =
+                        progress;
             }
         } else if (record instanceof RouteRecord.Removed) {
             routes.remove(record.name());
@@ -98,7 +99,8 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
                 return new RouteReply.Listed(List.of()); // the runtime discards it
             });
         }
-        return new RouteReply.Listed(routes.values().stream().map(route -> route.summary(false)).toList());
+        return new RouteReply.Listed(
+                routes.values().stream().map(route -> route.summary(false)).toList());
     }
 
     private RouteReply withRoute(String name, String id, Function<RouteState, RouteReply> action) {
@@ -118,7 +120,8 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
                     ? existing.summary(false)
                     : new RouteReply.Rejected(new ApiError.RouteAlreadyExists(name));
         }
-        int partitions = startOffsets.size() + routes.values().stream().mapToInt(route -> route.tasks.size()).sum();
+        int partitions = startOffsets.size()
+                + routes.values().stream().mapToInt(route -> route.tasks.size()).sum();
         if (reaches(definition.targetId(), definition.sourceId(), new HashSet<>())) {
             return refused("the route would form a cycle: records of topic " + definition.target()
                     + " already reach topic " + definition.source());
@@ -168,11 +171,13 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             task.problem = "";
             task.endOffset = scan.endOffset();
             if (!route.paused && scan.nextOffset() > task.progress.nextOffset()) {
-                appendProgress(task.progress, scan.nextOffset(), scan.selected(), scan.targetPartitions(), scan.counts());
+                appendProgress(
+                        task.progress, scan.nextOffset(), scan.selected(), scan.targetPartitions(), scan.counts());
             }
         } else {
             task.problem = "";
-            appendProgress(task.progress, task.progress.nextOffset(), List.of(), 0, ((StepResult.Copied) result).counts());
+            appendProgress(
+                    task.progress, task.progress.nextOffset(), List.of(), 0, ((StepResult.Copied) result).counts());
         }
         advance(route, task);
     }
@@ -181,7 +186,13 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             RouteRecord.Progress before, long nextOffset, List<Long> pending, int targetPartitions, RouteCounts added) {
         long number = before.writeNumber() + (pending.isEmpty() ? 0 : 1);
         append(new RouteRecord.Progress(
-                before.name(), before.partition(), nextOffset, number, pending, targetPartitions, before.counts().plus(added)));
+                before.name(),
+                before.partition(),
+                nextOffset,
+                number,
+                pending,
+                targetPartitions,
+                before.counts().plus(added)));
         if (!added.equals(RouteCounts.NONE)) {
             effects.add(new RouteEffect.Count(added));
         }
@@ -216,7 +227,9 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             return;
         }
         RouteDefinition definition = route.definition;
-        int partitions = topic(definition.source(), definition.sourceId()).map(TopicMetadata::partitionCount).orElse(0);
+        int partitions = topic(definition.source(), definition.sourceId())
+                .map(TopicMetadata::partitionCount)
+                .orElse(0);
         if (isDeleted(definition.source(), definition.sourceId())) {
             route.failure = "the source topic was deleted";
         } else if (isDeleted(definition.target(), definition.targetId())) {
@@ -254,7 +267,9 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             }
             load = new Load(
                     routes.values().stream().mapToLong(RouteState::lag).sum(),
-                    routes.values().stream().filter(route -> !route.problem().isEmpty()).count());
+                    routes.values().stream()
+                            .filter(route -> !route.problem().isEmpty())
+                            .count());
         }
         return takeChange(nowMillis);
     }

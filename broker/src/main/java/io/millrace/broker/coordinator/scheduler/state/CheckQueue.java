@@ -34,7 +34,8 @@ final class CheckQueue {
     void add(IndexEntry entry) {
         prepared.add(entry);
         if (entry.half().orElseThrow().checks() > 0) {
-            open.computeIfAbsent(Producers.of(entry), key -> new TreeSet<>(IndexEntry.BY_TIME)).add(entry);
+            open.computeIfAbsent(Producers.of(entry), key -> new TreeSet<>(IndexEntry.BY_TIME))
+                    .add(entry);
         }
     }
 
@@ -65,7 +66,8 @@ final class CheckQueue {
 
     /** Adds a waiter. At the limit, the oldest one is dropped, and finds its checks when its wait ends. */
     void await(Producers producers, UUID waitKey, long nowMillis) {
-        while (!waiters.isEmpty() && (waiters.size() >= WAITERS_MAX || waiters.getFirst().untilMillis() < nowMillis)) {
+        while (!waiters.isEmpty()
+                && (waiters.size() >= WAITERS_MAX || waiters.getFirst().untilMillis() < nowMillis)) {
             waiters.removeFirst();
         }
         waiters.add(new Waiter(producers, waitKey, nowMillis + SchedulerStateMachine.WAIT_MILLIS_MAX));

@@ -12,8 +12,15 @@ import java.util.Optional;
  * @param half present for a half message
  */
 public record IndexEntry(
-        long topicId, long id, int partition, MessageStatus status, long dueMillis, long number,
-        long payloadOffset, int sizeBytes, Optional<Half> half) {
+        long topicId,
+        long id,
+        int partition,
+        MessageStatus status,
+        long dueMillis,
+        long number,
+        long payloadOffset,
+        int sizeBytes,
+        Optional<Half> half) {
     static final Comparator<IndexEntry> BY_ID =
             (a, b) -> a.topicId != b.topicId ? Long.compare(a.topicId, b.topicId) : Long.compare(a.id, b.id);
     static final Comparator<IndexEntry> BY_TIME =
@@ -52,6 +59,7 @@ public record IndexEntry(
         Half before = half.orElseThrow();
         Half after = new Half(before.producerGroup, before.checkIntervalMillis, before.checks + 1);
         long nextMillis = clusterMillis + before.checkIntervalMillis;
-        return new IndexEntry(topicId, id, partition, status, nextMillis, 0, payloadOffset, sizeBytes, Optional.of(after));
+        return new IndexEntry(
+                topicId, id, partition, status, nextMillis, 0, payloadOffset, sizeBytes, Optional.of(after));
     }
 }

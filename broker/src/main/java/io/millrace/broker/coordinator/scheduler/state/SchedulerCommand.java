@@ -16,7 +16,12 @@ public sealed interface SchedulerCommand {
      *
      * @param loadElsewhere the recent {@link SchedulerReply.Load} of all other coordinators together
      */
-    record Store(long topicId, UUID requestKey, List<NewMessage> messages, Optional<IndexEntry.Half> half, long loadElsewhere)
+    record Store(
+            long topicId,
+            UUID requestKey,
+            List<NewMessage> messages,
+            Optional<IndexEntry.Half> half,
+            long loadElsewhere)
             implements SchedulerCommand {}
 
     record Cancel(long topicId, long id) implements SchedulerCommand {}

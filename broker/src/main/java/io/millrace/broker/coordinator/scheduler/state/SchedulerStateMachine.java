@@ -6,18 +6,15 @@ import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.TopicMetadata;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
-import java.util.stream.Collectors;
 
 /**
  * The decisions of one scheduler (decision 052). All records of a decision are committed atomically.
@@ -133,10 +130,15 @@ public final class SchedulerStateMachine
         append(new SchedulerRecord.Request(command.requestKey(), firstId, acceptedMillis));
         for (SchedulerCommand.NewMessage message : command.messages()) {
             add(new IndexEntry(
-                    command.topicId(), table.nextId(), message.partition(),
+                    command.topicId(),
+                    table.nextId(),
+                    message.partition(),
                     command.half().isPresent() ? MessageStatus.PREPARED : MessageStatus.PENDING,
                     message.millis() + (message.relative() ? acceptedMillis : 0),
-                    0, message.payloadOffset(), message.sizeBytes(), command.half()));
+                    0,
+                    message.payloadOffset(),
+                    message.sizeBytes(),
+                    command.half()));
         }
         return new SchedulerReply.Stored(firstId, acceptedMillis);
     }
@@ -185,9 +187,10 @@ public final class SchedulerStateMachine
             return new SchedulerReply.Rejected(
                     new ApiError.InvalidRequest("id", "names a delayed message; only a half message can be committed"));
         }
-        return found(entry.status() == MessageStatus.PREPARED
-                ? replace(entry, entry.queued(MessageStatus.DELIVERING, clock.lowerMillis()))
-                : entry);
+        return found(
+                entry.status() == MessageStatus.PREPARED
+                        ? replace(entry, entry.queued(MessageStatus.DELIVERING, clock.lowerMillis()))
+                        : entry);
     }
 
     private SchedulerReply list(SchedulerCommand.ListMessages command) {
@@ -198,13 +201,15 @@ public final class SchedulerStateMachine
         return new SchedulerReply.Found(page, countsByTopic.getOrDefault(command.topicId(), 0L));
     }
 
-    private Decision<SchedulerRecord, SchedulerReply> awaitChecks(SchedulerCommand.AwaitChecks command, long nowMillis) {
+    private Decision<SchedulerRecord, SchedulerReply> awaitChecks(
+            SchedulerCommand.AwaitChecks command, long nowMillis) {
         CheckQueue.Producers producers = new CheckQueue.Producers(command.topicId(), command.producerGroup());
         if (checks.hasChecks(producers)) {
             return new Decision<>(StateChange.none(), DONE, Optional.empty());
         }
         checks.await(producers, command.waitKey(), nowMillis);
-        return new Decision<>(StateChange.none(), DONE, Optional.of(new Decision.Deferral(command.waitKey(), WAIT_MILLIS_MAX)));
+        return new Decision<>(
+                StateChange.none(), DONE, Optional.of(new Decision.Deferral(command.waitKey(), WAIT_MILLIS_MAX)));
     }
 
     // Results of effects.
@@ -290,7 +295,9 @@ public final class SchedulerStateMachine
         while (checks.nextMillis() <= clusterMillis && changed.size() < CHANGES_MAX) {
             IndexEntry entry = checks.next();
             boolean exhausted = entry.half().orElseThrow().checks() >= CHECKS_MAX;
-            replace(entry, exhausted ? entry.queued(MessageStatus.UNDECIDED, clusterMillis) : entry.checkedAt(clusterMillis));
+            replace(
+                    entry,
+                    exhausted ? entry.queued(MessageStatus.UNDECIDED, clusterMillis) : entry.checkedAt(clusterMillis));
         }
         return checks.wake();
     }
@@ -382,12 +389,17 @@ public final class SchedulerStateMachine
         if (!changed.isEmpty()) {
             records.add(new SchedulerRecord.Entries(List.copyOf(changed)));
         }
-        List<IndexEntry> finished = changed.stream().filter(entry -> entry.status().isFinished()).toList();
+        List<IndexEntry> finished =
+                changed.stream().filter(entry -> entry.status().isFinished()).toList();
         if (!finished.isEmpty()) {
             effects.add(new SchedulerEffect.ReportFinished(finished));
         }
         StateChange<SchedulerRecord, SchedulerReply> output = new StateChange<>(
-                records, woken.stream().map(key -> new StateChange.Completion<>(key, DONE)).toList(), effects);
+                records,
+                woken.stream()
+                        .map(key -> new StateChange.Completion<>(key, DONE))
+                        .toList(),
+                effects);
         changed.clear();
         records.clear();
         effects.clear();

@@ -114,7 +114,9 @@ public final class SchedulerTable {
         IndexEntry next = entries.ceiling(key.equals(COUNTERS) ? IndexEntry.probe(0, 0) : blockEnd(key));
         return next == null
                 ? requestKeyAfter(0)
-                : Optional.of(MESSAGES + HEX.toHexDigits(next.topicId()) + HEX.toHexDigits(next.id() - next.id() % IDS_PER_KEY));
+                : Optional.of(MESSAGES
+                        + HEX.toHexDigits(next.topicId())
+                        + HEX.toHexDigits(next.id() - next.id() % IDS_PER_KEY));
     }
 
     List<SchedulerRecord> snapshot(String key) {

@@ -1,15 +1,13 @@
 package io.millrace.broker.coordinator.share.state;
 
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
-
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeMap;
-
-import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 
 /**
  * The writes of one group to its dead-letter topics, one at a time per topic. The messages and the number of a write
@@ -42,7 +40,9 @@ final class DeadLetterPlanner {
                         state.name,
                         context.lastEffectId,
                         topicId,
-                        new WriteId(state.header.getWriter(), writing.first().delivery.getWriteNumber()),
+                        new WriteId(
+                                state.header.getWriter(),
+                                writing.first().delivery.getWriteNumber()),
                         writing.stream().map(DeadLetterPlanner::describe).toList()));
             }
         });
@@ -65,12 +65,15 @@ final class DeadLetterPlanner {
         }
         long number = state.header.getWriteNumber() + 1;
         state.write(state.header.toBuilder().setWriteNumber(number));
-        state.transition(batch, message -> message.delivery.toBuilder().setStatus(Status.WRITING).setWriteNumber(number));
+        state.transition(batch, message -> message.delivery.toBuilder()
+                .setStatus(Status.WRITING)
+                .setWriteNumber(number));
     }
 
     void onWritten(ShareCommand.DeadLettersWritten result) {
         Long topicId = topicsByEffect.remove(result.effectId());
-        NavigableSet<TrackedMessage> writing = topicId == null ? null : state.index().writingByTopic.get(topicId);
+        NavigableSet<TrackedMessage> writing =
+                topicId == null ? null : state.index().writingByTopic.get(topicId);
         if (writing != null) {
             List<TrackedMessage> lost = new ArrayList<>();
             List<TrackedMessage> written = new ArrayList<>();

@@ -1,7 +1,5 @@
 package io.millrace.broker.coordinator.share.state;
 
-import java.util.HashMap;
-
 import io.millrace.broker.coordinator.format.StoredDelivery;
 import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredReceipt;
@@ -15,6 +13,7 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -89,9 +88,13 @@ final class LeaseManager {
                 .setLeaseMillis(leaseMillis));
         state.count(Outcome.DELIVERED, chosen.size());
         return ShareReply.Acquired.of(
-                chosen.stream().map(message -> new ShareReply.Lease(message.location(), message.delivery.getCount())).toList(),
+                chosen.stream()
+                        .map(message -> new ShareReply.Lease(message.location(), message.delivery.getCount()))
+                        .toList(),
                 leaseMillis,
-                chosen.stream().mapToInt(message -> message.stored.getSizeBytes()).sum());
+                chosen.stream()
+                        .mapToInt(message -> message.stored.getSizeBytes())
+                        .sum());
     }
 
     /** Takes from as few partitions as possible, oldest first. A probe is a partition's newest message instead. */
@@ -104,7 +107,9 @@ final class LeaseManager {
         List<TrackedMessage> chosen = new ArrayList<>();
         List<TrackedMessage> twins = new ArrayList<>();
         long bytes = 0;
-        for (NavigableSet<TrackedMessage> partition : deliverableTo(request).sorted(Comparator.comparing(this::isAvoided).thenComparing(order)).toList()) {
+        for (NavigableSet<TrackedMessage> partition : deliverableTo(request)
+                .sorted(Comparator.comparing(this::isAvoided).thenComparing(order))
+                .toList()) {
             if (isAvoided(partition) && !chosen.isEmpty()) {
                 break;
             }
@@ -129,7 +134,8 @@ final class LeaseManager {
     private Stream<NavigableSet<TrackedMessage>> deliverableTo(Acquire request) {
         return state.index().deliverable.entrySet().stream()
                 .filter(entry -> request.topicIds().contains(entry.getKey().topicId())
-                        && (request.partitions().isEmpty() || request.partitions().contains(entry.getKey())))
+                        && (request.partitions().isEmpty()
+                                || request.partitions().contains(entry.getKey())))
                 .map(Map.Entry::getValue);
     }
 
@@ -139,12 +145,16 @@ final class LeaseManager {
 
     private int allowance() {
         MessageIndex index = state.index();
-        return Math.min(breaker.allowance(), context.limits.inFlightMax() - index.leased().size() - index.failedCount());
+        return Math.min(
+                breaker.allowance(),
+                context.limits.inFlightMax() - index.leased().size() - index.failedCount());
     }
 
     /** Ends the wait of at most one member per deliverable message. */
     void wakeWaiters() {
-        int remaining = Math.min(allowance(), state.index().deliverable.values().stream().mapToInt(Set::size).sum());
+        int remaining = Math.min(
+                allowance(),
+                state.index().deliverable.values().stream().mapToInt(Set::size).sum());
         for (var entries = waiters.entrySet().iterator(); entries.hasNext(); ) {
             Map.Entry<WaitKey, Waiter> entry = entries.next();
             if (entry.getValue().untilMillis() <= context.nowMillis) {
@@ -177,7 +187,8 @@ final class LeaseManager {
                     continue;
                 }
                 earlier = earlier == null ? receiptsOf(memberId) : earlier;
-                if (!earlier.contains(new Receipt(action.action().name(), action.deliveryCount(), action.partition(), offset))) {
+                if (!earlier.contains(
+                        new Receipt(action.action().name(), action.deliveryCount(), action.partition(), offset))) {
                     failed.add(offset);
                 }
             }
@@ -194,7 +205,9 @@ final class LeaseManager {
         for (StoredReceipt stored : state.receipts) {
             if (stored.getMemberId().equals(memberId)) {
                 PartitionKey partition = new PartitionKey(stored.getTopicId(), stored.getPartition());
-                stored.getOffsetsList().forEach(offset -> receipts.add(new Receipt(stored.getAction(), stored.getDeliveryCount(), partition, offset)));
+                stored.getOffsetsList()
+                        .forEach(offset -> receipts.add(
+                                new Receipt(stored.getAction(), stored.getDeliveryCount(), partition, offset)));
             }
         }
         return receipts;
@@ -207,7 +220,8 @@ final class LeaseManager {
                 state.finish(held, Outcome.ACKNOWLEDGED);
                 breaker.record(false, held.size());
             }
-            case RELEASE -> retry(held, action.delayMillis(), reason.isEmpty() ? "released with no retries left" : reason);
+            case RELEASE ->
+                retry(held, action.delayMillis(), reason.isEmpty() ? "released with no retries left" : reason);
             case REJECT -> {
                 state.transition(held, message -> failed(message, reason.isEmpty() ? "rejected" : reason));
                 breaker.record(true, held.size());
@@ -223,7 +237,8 @@ final class LeaseManager {
         if (action.action() != Action.RENEW) {
             StoredReceipt.Builder receipt = StoredReceipt.newBuilder()
                     .setMemberId(memberId)
-                    .setAction(action.action().name()).setDeliveryCount(action.deliveryCount())
+                    .setAction(action.action().name())
+                    .setDeliveryCount(action.deliveryCount())
                     .setTopicId(action.partition().topicId())
                     .setPartition(action.partition().partition());
             held.forEach(message -> receipt.addOffsets(message.stored.getOffset()));
@@ -256,7 +271,11 @@ final class LeaseManager {
                     ? failed(message, reason)
                     : delayed(message, delayMillis < 0 ? settings.backoffAfter(count) : delayMillis);
         });
-        state.count(Outcome.RETRIED, held.stream().filter(message -> message.status() != Status.FAILED).count());
+        state.count(
+                Outcome.RETRIED,
+                held.stream()
+                        .filter(message -> message.status() != Status.FAILED)
+                        .count());
     }
 
     private StoredDelivery.Builder delayed(TrackedMessage message, long delayMillis) {
@@ -287,8 +306,11 @@ final class LeaseManager {
         if (!leased.isEmpty()) {
             retry(leased, -1, "the lease expired with no retries left");
         }
-        state.transition(others, message -> message.status() == Status.DELAYED && message.delivery.getRetryAtMillis() <= context.nowMillis
-                ? message.next(Status.AVAILABLE)
-                : failed(message, "the time to live expired"));
+        state.transition(
+                others,
+                message ->
+                        message.status() == Status.DELAYED && message.delivery.getRetryAtMillis() <= context.nowMillis
+                                ? message.next(Status.AVAILABLE)
+                                : failed(message, "the time to live expired"));
     }
 }

@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.share.state;
 
 import io.millrace.broker.coordinator.format.StoredDelivery;
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayDeque;
 import java.util.Collection;
@@ -15,8 +16,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-import io.millrace.broker.coordinator.format.StoredDelivery.Status;
-
 /**
  * The tracked messages of a group by what can happen to them next. It is derived from the stored state.
  *
@@ -30,8 +29,9 @@ final class MessageIndex {
     final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> deliverable = new TreeMap<>();
     final NavigableMap<Long, NavigableSet<TrackedMessage>> failedByTopic = new TreeMap<>();
     final NavigableMap<Long, NavigableSet<TrackedMessage>> writingByTopic = new TreeMap<>();
-    final NavigableSet<TrackedMessage> timers = new TreeSet<>(
-            Comparator.<TrackedMessage>comparingLong(message -> message.dueMillis).thenComparingLong(TrackedMessage::sequence));
+    final NavigableSet<TrackedMessage> timers =
+            new TreeSet<>(Comparator.<TrackedMessage>comparingLong(message -> message.dueMillis)
+                    .thenComparingLong(TrackedMessage::sequence));
 
     private final Map<LeaseKey, TrackedMessage> leases = new LinkedHashMap<>();
     private final Map<Long, ArrayDeque<TrackedMessage>> byKey = new HashMap<>();
@@ -56,7 +56,8 @@ final class MessageIndex {
     /** Adds a message with a higher sequence than all others. */
     void add(TrackedMessage message, long nowMillis) {
         if (settings.keyOrdered() && message.stored.getKeyHash() != 0) {
-            byKey.computeIfAbsent(message.stored.getKeyHash(), key -> new ArrayDeque<>(1)).addLast(message);
+            byKey.computeIfAbsent(message.stored.getKeyHash(), key -> new ArrayDeque<>(1))
+                    .addLast(message);
         }
         link(message, nowMillis);
     }
@@ -77,7 +78,8 @@ final class MessageIndex {
     }
 
     private void link(TrackedMessage message, long nowMillis) {
-        long expiryMillis = settings.ttlMillis() == 0 ? Long.MAX_VALUE : message.stored.getTimestampMillis() + settings.ttlMillis();
+        long expiryMillis =
+                settings.ttlMillis() == 0 ? Long.MAX_VALUE : message.stored.getTimestampMillis() + settings.ttlMillis();
         switch (message.status()) {
             case AVAILABLE -> {
                 ArrayDeque<TrackedMessage> sameKey = byKey.get(message.stored.getKeyHash());

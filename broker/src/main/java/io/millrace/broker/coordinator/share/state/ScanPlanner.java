@@ -1,8 +1,10 @@
 package io.millrace.broker.coordinator.share.state;
 
 import io.millrace.broker.coordinator.format.StoredCursor;
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredShareMessage;
 import io.millrace.broker.coordinator.format.StoredShareMessages;
+import io.millrace.broker.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.Collection;
@@ -15,9 +17,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongPredicate;
 import java.util.stream.Stream;
-
-import io.millrace.broker.coordinator.format.StoredDelivery.Status;
-import io.millrace.broker.coordinator.share.state.ShareEffect.Outcome;
 
 /**
  * The cursors of one group. It scans a partition while consumers ask for its topic and it has few deliverable messages,
@@ -49,23 +48,27 @@ final class ScanPlanner {
     /** Adds the missing cursors of a topic. Partitions that are added to a known topic are read from their start. */
     Optional<ApiError> subscribe(ShareCommand.SubscribedTopic topic) {
         int known = cursorsOf(topic.id()).size();
-        if (topic.partitions() > known && state.cursors.size() + topic.partitions() - known > context.limits.partitionsMax()) {
+        if (topic.partitions() > known
+                && state.cursors.size() + topic.partitions() - known > context.limits.partitionsMax()) {
             return Optional.of(new ApiError.InvalidRequest(
                     "topics",
-                    "with topic '" + topic.name() + "', the group would have more than " + context.limits.partitionsMax()
-                            + " partitions; use several groups"));
+                    "with topic '" + topic.name() + "', the group would have more than "
+                            + context.limits.partitionsMax() + " partitions; use several groups"));
         }
         for (int partition = known; partition < topic.partitions(); partition++) {
             state.write(StoredCursor.newBuilder()
                     .setTopicId(topic.id())
                     .setPartition(partition)
-                    .setPosition(known == 0 && state.settings.startsAtLatest() ? ShareEffect.LATEST : ShareEffect.EARLIEST));
+                    .setPosition(
+                            known == 0 && state.settings.startsAtLatest() ? ShareEffect.LATEST : ShareEffect.EARLIEST));
         }
         return Optional.empty();
     }
 
     private Collection<StoredCursor> cursorsOf(long topicId) {
-        return state.cursors.subMap(new PartitionKey(topicId, 0), new PartitionKey(topicId, Integer.MAX_VALUE)).values();
+        return state.cursors
+                .subMap(new PartitionKey(topicId, 0), new PartitionKey(topicId, Integer.MAX_VALUE))
+                .values();
     }
 
     boolean hasStartOffsets(long topicId) {
@@ -100,14 +103,16 @@ final class ScanPlanner {
                         .setTopicId(command.topicId())
                         .setPartition(REDRIVE_PARTITION)
                         .setDeadLetterTopicId(command.deadLetterTopicId());
-        if (cursor.getDeadLetterTopicId() == command.deadLetterTopicId() && command.endOffset() > cursor.getResolvedOffset()) {
+        if (cursor.getDeadLetterTopicId() == command.deadLetterTopicId()
+                && command.endOffset() > cursor.getResolvedOffset()) {
             if (command.redrive() && cursor.getPosition() >= cursor.getEndOffset()) {
                 cursor.setPosition(cursor.getResolvedOffset());
             } else if (command.redrive() && cursor.getResolvedOffset() > cursor.getEndOffset()) {
                 return Optional.of(new ApiError.PolicyViolation(
                         "a redrive from before the last purge is in progress; let the group consume it, and retry"));
             }
-            cursor.setResolvedOffset(command.endOffset()).setEndOffset(command.redrive() ? command.endOffset() : cursor.getEndOffset());
+            cursor.setResolvedOffset(command.endOffset())
+                    .setEndOffset(command.redrive() ? command.endOffset() : cursor.getEndOffset());
         }
         state.write(cursor); // also without a change, so that a deposed coordinator cannot confirm it
         return Optional.empty();
@@ -118,7 +123,8 @@ final class ScanPlanner {
         ShareLimits limits = context.limits;
         int own = state.messages.size();
         return Math.max(
-                limits.groupTrackedMin() - own, Math.min(limits.groupTrackedMax() - own, limits.trackedMax() - context.tracked));
+                limits.groupTrackedMin() - own,
+                Math.min(limits.groupTrackedMax() - own, limits.trackedMax() - context.tracked));
     }
 
     void startScans() {
@@ -160,7 +166,10 @@ final class ScanPlanner {
                     && deliverable.values().stream().mapToInt(Set::size).sum() < 3 * context.limits.readAhead();
         }
         return (state.settings.ttlMillis() > 0 || demandUntilMillis.getOrDefault(key.topicId(), 0L) > context.nowMillis)
-                && deliverable.getOrDefault(key, Collections.emptyNavigableSet()).size() < stock;
+                && deliverable
+                                .getOrDefault(key, Collections.emptyNavigableSet())
+                                .size()
+                        < stock;
     }
 
     void onScanned(ShareCommand.Scanned result) {
@@ -172,10 +181,14 @@ final class ScanPlanner {
         PartitionKey key = isRedrive ? new PartitionKey(scan.redrivenTopicId(), REDRIVE_PARTITION) : scan.partition();
         scanning.remove(key);
         StoredCursor cursor = state.cursors.get(key);
-        if (cursor == null || !sourceOf(cursor).equals(scan.partition()) || (!isRedrive && !scan.filter().equals(state.settings.filter()))) {
+        if (cursor == null
+                || !sourceOf(cursor).equals(scan.partition())
+                || (!isRedrive && !scan.filter().equals(state.settings.filter()))) {
             return;
         }
-        long next = track(result.messages(), isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
+        long next = track(
+                result.messages(),
+                isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
         if (next > cursor.getPosition()) {
             state.write(cursor.toBuilder().setPosition(next));
         }
@@ -205,7 +218,8 @@ final class ScanPlanner {
                     .setDeadLetterTopicId(location.deadLetterTopicId())
                     .setDeadLetterOffset(location.deadLetterOffset())
                     .setKeyHash(message.keyHash())
-                    .setTimestampMillis(startsNow ? context.nowMillis : Math.min(context.nowMillis, message.timestampMillis()))
+                    .setTimestampMillis(
+                            startsNow ? context.nowMillis : Math.min(context.nowMillis, message.timestampMillis()))
                     .setSizeBytes(message.sizeBytes()));
         }
         if (added.getMessagesCount() > 0) {
@@ -220,7 +234,8 @@ final class ScanPlanner {
             logStarts.put(partition, logStartOffset);
             state.finish(
                     state.messages.values().stream()
-                            .filter(message -> message.status() == Status.AVAILABLE || message.status() == Status.DELAYED)
+                            .filter(message ->
+                                    message.status() == Status.AVAILABLE || message.status() == Status.DELAYED)
                             .filter(message -> message.location().payloadOffset() < logStartOffset
                                     && message.location().payloadPartition().equals(partition))
                             .toList(),

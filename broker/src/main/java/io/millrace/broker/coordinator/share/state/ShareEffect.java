@@ -1,8 +1,7 @@
 package io.millrace.broker.coordinator.share.state;
 
-import io.millrace.broker.coordinator.transfer.model.WriteId;
-
 import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 
@@ -51,5 +50,5 @@ public sealed interface ShareEffect extends Effect {
     }
 
     /** Updates the metrics once the outcome is durable. */
-    record Count( Outcome outcome, long messages) implements ShareEffect {}
+    record Count(Outcome outcome, long messages) implements ShareEffect {}
 }

@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.share.state;
 
 import io.millrace.broker.coordinator.format.StoredCursor;
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.StateChange;
@@ -19,8 +20,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
-
-import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 
 /**
  * The decisions of one share group. Its members are not stored, because leases do not depend on them. A new coordinator
@@ -103,7 +102,8 @@ final class ShareGroup {
         boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
         if (!ready) {
             joining.add(memberId);
-            context.deferral = Optional.of(new Decision.Deferral(new JoinKey(state.name, memberId), LeaseManager.WAIT_MILLIS_MAX));
+            context.deferral =
+                    Optional.of(new Decision.Deferral(new JoinKey(state.name, memberId), LeaseManager.WAIT_MILLIS_MAX));
         }
         return new ShareReply.Joined(ready, state.settings.leaseMillis());
     }
@@ -144,7 +144,8 @@ final class ShareGroup {
             if (session == null || session.topicIds().stream().allMatch(scans::hasStartOffsets)) {
                 joining.remove(memberId);
                 context.completions.add(new StateChange.Completion<>(
-                        new JoinKey(state.name, memberId), new ShareReply.Joined(session != null, state.settings.leaseMillis())));
+                        new JoinKey(state.name, memberId),
+                        new ShareReply.Joined(session != null, state.settings.leaseMillis())));
             }
         }
     }
@@ -177,17 +178,24 @@ final class ShareGroup {
                 partitions.add(progress(cursor, tracked.getOrDefault(key, List.of())));
             }
         });
-        return new ShareReply.Described(state.settings.values(), breaker.isOpen(), summaries, partitions, resolved, brokerId);
+        return new ShareReply.Described(
+                state.settings.values(), breaker.isOpen(), summaries, partitions, resolved, brokerId);
     }
 
     private static ShareReply.PartitionProgress progress(StoredCursor cursor, List<TrackedMessage> tracked) {
         return new ShareReply.PartitionProgress(
                 ShareGroupState.keyOf(cursor),
-                tracked.stream().mapToLong(message -> message.stored.getOffset()).reduce(cursor.getPosition(), Math::min),
+                tracked.stream()
+                        .mapToLong(message -> message.stored.getOffset())
+                        .reduce(cursor.getPosition(), Math::min),
                 cursor.getPosition(),
                 tracked.size(),
-                tracked.stream().filter(message -> message.status() == Status.LEASED).count(),
-                tracked.stream().filter(message -> message.status() == Status.DELAYED).count(),
+                tracked.stream()
+                        .filter(message -> message.status() == Status.LEASED)
+                        .count(),
+                tracked.stream()
+                        .filter(message -> message.status() == Status.DELAYED)
+                        .count(),
                 cursor.getDeadLettered(),
                 cursor.getLost());
     }

@@ -2,6 +2,7 @@ package io.millrace.broker.coordinator.share.state;
 
 import io.millrace.broker.coordinator.format.StoredCursor;
 import io.millrace.broker.coordinator.format.StoredDelivery;
+import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredReceipt;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.format.StoredShareMessage;
@@ -21,14 +22,13 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-import io.millrace.broker.coordinator.format.StoredDelivery.Status;
-
 /**
  * The replicated state of one share group. Only {@link #apply} changes it, during replay and for new decisions alike.
  * Every record sets values instead of adjusting them, so a checkpoint repairs the replay of a truncated log.
  */
 final class ShareGroupState {
-    private static final StoredDelivery FINISHED = StoredDelivery.newBuilder().setStatus(Status.FINISHED).build();
+    private static final StoredDelivery FINISHED =
+            StoredDelivery.newBuilder().setStatus(Status.FINISHED).build();
     private static final int MESSAGES_PER_RECORD = 250;
     private static final int RECEIPTS_MAX = 1_000;
     private static final int RECEIPT_OFFSETS_MAX = 20_000;
@@ -134,7 +134,9 @@ final class ShareGroupState {
             }
             records.add(newRecord().setMessages(chunk));
         }
-        return records.stream().map(record -> new ShareRecord(name, record.build())).toList();
+        return records.stream()
+                .map(record -> new ShareRecord(name, record.build()))
+                .toList();
     }
 
     // New decisions.
@@ -163,7 +165,8 @@ final class ShareGroupState {
         Map<StoredDelivery, StoredTransition.Builder> byDelivery = new LinkedHashMap<>();
         for (TrackedMessage message : targets) {
             byDelivery
-                    .computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder().setDelivery(it))
+                    .computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder()
+                            .setDelivery(it))
                     .addSequences(message.sequence());
         }
         byDelivery.values().forEach(transition -> write(newRecord().setTransition(transition)));
@@ -196,7 +199,7 @@ final class ShareGroupState {
 
     void count(ShareEffect.Outcome outcome, long count) {
         if (count > 0) {
-            context.effects.add(new ShareEffect.Count( outcome, count));
+            context.effects.add(new ShareEffect.Count(outcome, count));
         }
     }
 }

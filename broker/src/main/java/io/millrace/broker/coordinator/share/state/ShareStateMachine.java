@@ -6,15 +6,12 @@ import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.TopicMetadata;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.LongPredicate;
-import java.util.stream.Collectors;
 
 /**
  * The share groups of one partition of {@code __shares} (KIP-932). Pass the log to {@link #replay}, and call
@@ -42,7 +39,9 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         if (record.value().hasTombstone()) {
             groups.remove(record.group());
         } else {
-            groups.computeIfAbsent(record.group(), name -> new ShareGroup(name, context)).state.apply(record.value());
+            groups.computeIfAbsent(record.group(), name -> new ShareGroup(name, context))
+                    .state
+                    .apply(record.value());
         }
     }
 
@@ -67,7 +66,8 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
 
     private ShareReply dispatch(ShareCommand command) {
         if (command instanceof ShareCommand.ListGroups) {
-            return new ShareReply.Listed(groups.values().stream().map(ShareGroup::summary).toList());
+            return new ShareReply.Listed(
+                    groups.values().stream().map(ShareGroup::summary).toList());
         } else if (command instanceof ShareCommand.Scanned) {
             context.scansInFlight--;
         } else if (command instanceof ShareCommand.Alter alter) {
@@ -111,7 +111,8 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         if (!group.state.damaged && group.consumerCount() > 0) {
             return new ShareReply.Rejected(new ApiError.GroupNotEmpty(group.state.name, group.consumerCount()));
         }
-        ShareRecord tombstone = new ShareRecord(group.state.name, ShareGroupState.newRecord().setTombstone(true).build());
+        ShareRecord tombstone = new ShareRecord(
+                group.state.name, ShareGroupState.newRecord().setTombstone(true).build());
         replay(tombstone);
         context.records.add(tombstone);
         return new ShareReply.Done();

@@ -42,7 +42,8 @@ final class GroupConfigs {
     CompletionStage<List<DescribeConfigsResourceResult>> describe(String group, RequestContext caller) {
         return apis.queues()
                 .admin()
-                .describeShareGroup(DescribeShareGroupRequest.newBuilder().setGroup(group).build(), caller)
+                .describeShareGroup(
+                        DescribeShareGroupRequest.newBuilder().setGroup(group).build(), caller)
                 .thenApply(found -> found.getSettingsMap().entrySet().stream()
                         .map(setting -> config(setting.getKey(), setting.getValue()))
                         .toList())
@@ -69,7 +70,9 @@ final class GroupConfigs {
                 .setGroup(group)
                 .putAllSettings(change.set())
                 .removeSettings(ISOLATION_LEVEL)
-                .addAllReset(change.reset().stream().filter(name -> !name.equals(ISOLATION_LEVEL)).toList())
+                .addAllReset(change.reset().stream()
+                        .filter(name -> !name.equals(ISOLATION_LEVEL))
+                        .toList())
                 .build();
         return CompletableFuture.completedFuture(apis.queues().admin())
                 .thenCompose(admin -> admin.alterShareGroup(request, caller))

@@ -1,10 +1,5 @@
 package io.millrace.broker.listener.kafka.group;
 
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.v1.DescribeGroupRequest;
-import io.millrace.protocol.v1.DescribeShareGroupRequest;
-
 import static io.millrace.broker.listener.kafka.group.GroupCalls.code;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
@@ -19,8 +14,12 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteShareGroupRequest;
+import io.millrace.protocol.v1.DescribeGroupRequest;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData;
@@ -158,10 +157,11 @@ final class GroupAdminHandlers {
                         .listLocal(request.context())
                         .thenCombine(
                                 listShareGroups(data, request.context()),
-                                (local, shared) -> Stream.concat(local.stream().map(GroupAdminHandlers::listed), shared)),
-                groups -> response.setGroups(groups
-                        .filter(group -> states.test(group.groupState()) && types.test(group.groupType()))
-                        .toList()),
+                                (local, shared) ->
+                                        Stream.concat(local.stream().map(GroupAdminHandlers::listed), shared)),
+                groups -> response.setGroups(
+                        groups.filter(group -> states.test(group.groupState()) && types.test(group.groupType()))
+                                .toList()),
                 // Clients send this request to each broker, and retry it only after this error.
                 error -> response.setErrorCode(
                         code(error) == Errors.NOT_COORDINATOR.code()
@@ -219,9 +219,10 @@ final class GroupAdminHandlers {
         apis.access().require(caller, Operation.DELETE, Resource.group(group));
         var describe = DescribeShareGroupRequest.newBuilder().setGroup(group).build();
         var delete = DeleteGroupRequest.newBuilder().setGroup(group).build();
-        return exists(apis.queues().admin().describeShareGroup(describe, caller)).thenCompose(isShareGroup -> isShareGroup
-                ? deleteShareGroup(group, caller)
-                : apis.groups().deleteGroup(delete, caller).thenAccept(done -> {}));
+        return exists(apis.queues().admin().describeShareGroup(describe, caller))
+                .thenCompose(isShareGroup -> isShareGroup
+                        ? deleteShareGroup(group, caller)
+                        : apis.groups().deleteGroup(delete, caller).thenAccept(done -> {}));
     }
 
     private CompletionStage<Void> deleteShareGroup(String group, RequestContext caller) {
@@ -229,16 +230,19 @@ final class GroupAdminHandlers {
         var delete = DeleteShareGroupRequest.newBuilder().setGroup(group).build();
         return exists(apis.groups().describeGroup(describe, caller)).thenCompose(isAmbiguous -> {
             if (isAmbiguous) {
-                throw new ApiError.InvalidRequest("group", "names both a consumer group and a share group").asException();
+                throw new ApiError.InvalidRequest("group", "names both a consumer group and a share group")
+                        .asException();
             }
             return apis.queues().admin().deleteShareGroup(delete, caller).thenAccept(done -> {});
         });
     }
 
     private static CompletionStage<Boolean> exists(CompletionStage<?> description) {
-        return description.thenApply(found -> true).exceptionallyCompose(thrown -> KafkaErrors.isUnknownGroup(thrown)
-                ? CompletableFuture.completedFuture(false)
-                : CompletableFuture.failedFuture(thrown));
+        return description
+                .thenApply(found -> true)
+                .exceptionallyCompose(thrown -> KafkaErrors.isUnknownGroup(thrown)
+                        ? CompletableFuture.completedFuture(false)
+                        : CompletableFuture.failedFuture(thrown));
     }
 
     CompletionStage<DeleteGroupsResponseData> delete(DeleteGroupsRequestData data, KafkaRequest request) {

@@ -46,7 +46,8 @@ final class AcknowledgementBatches {
         for (int i = 0; i < count; i++) {
             byte type = types.get(types.size() == 1 ? 0 : i);
             require(type >= 0 && type < ACTIONS.size(), "must have types from 0 to 4");
-            byAction.computeIfAbsent(ACTIONS.get(type), action -> Settlement.newBuilder().setAction(action))
+            byAction.computeIfAbsent(
+                            ACTIONS.get(type), action -> Settlement.newBuilder().setAction(action))
                     .addOffsets(firstOffset + i);
         }
     }

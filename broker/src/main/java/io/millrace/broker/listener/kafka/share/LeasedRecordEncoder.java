@@ -32,7 +32,8 @@ final class LeasedRecordEncoder {
         List<Leased> all = new ArrayList<>();
         for (Delivery delivery : deliveries) {
             for (int i = 0; i < delivery.records().size(); i++) {
-                all.add(new Leased(delivery.records().get(i), delivery.deliveryCounts().get(i)));
+                all.add(new Leased(
+                        delivery.records().get(i), delivery.deliveryCounts().get(i)));
             }
         }
         all.sort(Comparator.comparingLong(leased -> leased.record().offset()));
@@ -40,12 +41,14 @@ final class LeasedRecordEncoder {
         int start = 0;
         for (int end = 1; end <= all.size(); end++) {
             if (end == all.size() || !all.get(end).follows(all.get(end - 1))) {
-                batches.add(batch(all.subList(start, end).stream().map(Leased::record).toList()));
+                batches.add(batch(
+                        all.subList(start, end).stream().map(Leased::record).toList()));
                 result.acquiredRecords()
                         .add(new AcquiredRecords()
                                 .setFirstOffset(all.get(start).record().offset())
                                 .setLastOffset(all.get(end - 1).record().offset())
-                                .setDeliveryCount((short) Math.min(Short.MAX_VALUE, all.get(start).deliveryCount())));
+                                .setDeliveryCount((short)
+                                        Math.min(Short.MAX_VALUE, all.get(start).deliveryCount())));
                 start = end;
             }
         }

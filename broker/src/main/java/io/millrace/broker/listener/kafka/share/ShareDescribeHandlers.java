@@ -78,7 +78,8 @@ final class ShareDescribeHandlers {
             result.members().add(described);
         }
         return withOperations
-                ? result.setAuthorizedOperations(GroupCalls.authorizedOperations(apis.access(), group.getGroup(), request))
+                ? result.setAuthorizedOperations(
+                        GroupCalls.authorizedOperations(apis.access(), group.getGroup(), request))
                 : result;
     }
 
@@ -86,7 +87,9 @@ final class ShareDescribeHandlers {
         return apis.metadata().topic(name, caller).map(topic -> new TopicPartitions()
                 .setTopicId(ids.toUuid(topic.id()))
                 .setTopicName(name)
-                .setPartitions(topic.partitions().stream().map(MetadataApi.PartitionInfo::partition).toList()));
+                .setPartitions(topic.partitions().stream()
+                        .map(MetadataApi.PartitionInfo::partition)
+                        .toList()));
     }
 
     CompletionStage<DescribeShareGroupOffsetsResponseData> offsets(
@@ -126,17 +129,19 @@ final class ShareDescribeHandlers {
             }
         }
         var result = new DescribeShareGroupOffsetsResponseGroup().setGroupId(wanted.groupId());
-        byTopic.forEach((name, partitions) -> apis.metadata().topic(name, caller).ifPresent(topic -> result.topics()
-                .add(new DescribeShareGroupOffsetsResponseTopic()
-                        .setTopicName(name)
-                        .setTopicId(ids.toUuid(topic.id()))
-                        .setPartitions(partitions))));
+        byTopic.forEach(
+                (name, partitions) -> apis.metadata().topic(name, caller).ifPresent(topic -> result.topics()
+                        .add(new DescribeShareGroupOffsetsResponseTopic()
+                                .setTopicName(name)
+                                .setTopicId(ids.toUuid(topic.id()))
+                                .setPartitions(partitions))));
         return result;
     }
 
     private CompletionStage<ShareGroupDescription> find(String group, RequestContext caller) {
         return apis.queues()
                 .admin()
-                .describeShareGroup(DescribeShareGroupRequest.newBuilder().setGroup(group).build(), caller);
+                .describeShareGroup(
+                        DescribeShareGroupRequest.newBuilder().setGroup(group).build(), caller);
     }
 }

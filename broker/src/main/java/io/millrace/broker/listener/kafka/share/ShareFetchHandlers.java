@@ -117,20 +117,23 @@ final class ShareFetchHandlers {
 
         CompletionStage<ShareFetchResponseData> fetch(ShareFetchRequestData data) {
             data.topics().forEach(topic -> topic.partitions()
-                    .forEach(one -> session.partitions.add(new SessionPartition(topic.topicId(), one.partitionIndex()))));
+                    .forEach(one ->
+                            session.partitions.add(new SessionPartition(topic.topicId(), one.partitionIndex()))));
             data.forgottenTopicsData().forEach(topic -> topic.partitions()
                     .forEach(number -> session.partitions.remove(new SessionPartition(topic.topicId(), number))));
             if (session.partitions.size() > ShareSession.PARTITIONS_MAX) {
                 request.connectionState().remove(ShareSession.class);
                 throw new ApiError.InvalidRequest(
-                                "topics", "must have at most " + ShareSession.PARTITIONS_MAX + " partitions in a session")
+                                "topics",
+                                "must have at most " + ShareSession.PARTITIONS_MAX + " partitions in a session")
                         .asException();
             }
             for (var topic : data.topics()) {
                 for (var one : topic.partitions()) {
                     var partition = new SessionPartition(topic.topicId(), one.partitionIndex());
                     for (var batch : one.acknowledgementBatches()) {
-                        acknowledgements.add(partition, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
+                        acknowledgements.add(
+                                partition, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
                     }
                 }
             }
@@ -152,7 +155,8 @@ final class ShareFetchHandlers {
                 for (var one : topic.partitions()) {
                     var partition = new SessionPartition(topic.topicId(), one.partitionIndex());
                     for (var batch : one.acknowledgementBatches()) {
-                        acknowledgements.add(partition, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
+                        acknowledgements.add(
+                                partition, batch.firstOffset(), batch.lastOffset(), batch.acknowledgeTypes());
                     }
                 }
             }
@@ -176,17 +180,20 @@ final class ShareFetchHandlers {
                 PartitionData result = result(partition);
                 resolve(partition)
                         .ifPresentOrElse(
-                                target -> acknowledgements.settlements(partition, target).forEach(settlement -> {
-                                    settlements.add(settlement);
-                                    owners.add(result);
-                                }),
+                                target -> acknowledgements
+                                        .settlements(partition, target)
+                                        .forEach(settlement -> {
+                                            settlements.add(settlement);
+                                            owners.add(result);
+                                        }),
                                 () -> result.setAcknowledgeErrorCode(Errors.UNKNOWN_TOPIC_ID.code()));
             }
             if (settlements.isEmpty()) {
                 return CompletableFuture.completedFuture(null);
             }
             return CompletableFuture.completedFuture(apis.queues().shares())
-                    .thenCompose(shares -> shares.settle(session.group, session.memberId, settlements, request.context()))
+                    .thenCompose(
+                            shares -> shares.settle(session.group, session.memberId, settlements, request.context()))
                     .thenAccept(errors -> errors.forEach(one -> notSettled(owners.get(one.index()), one.error())))
                     .exceptionally(thrown -> {
                         ApiError error = request.error(thrown);
@@ -209,8 +216,8 @@ final class ShareFetchHandlers {
         private CompletionStage<Void> acquire(ShareFetchRequestData data) {
             List<SharedPartition> targets = new ArrayList<>();
             for (SessionPartition partition : session.partitions) {
-                resolve(partition)
-                        .ifPresentOrElse(targets::add, () -> result(partition).setErrorCode(Errors.UNKNOWN_TOPIC_ID.code()));
+                resolve(partition).ifPresentOrElse(targets::add, () -> result(partition)
+                        .setErrorCode(Errors.UNKNOWN_TOPIC_ID.code()));
             }
             if (targets.isEmpty()) {
                 return backOff(data);
@@ -244,10 +251,12 @@ final class ShareFetchHandlers {
                 apis.queues().shares().returnUnsent(subscriber, deliveries);
                 return;
             }
-            deliveries.stream().collect(Collectors.groupingBy(Delivery::partition)).forEach((target, ofPartition) -> {
-                session.leaseMillis = ofPartition.get(0).leaseMillis();
-                LeasedRecordEncoder.encode(ofPartition, result(target));
-            });
+            deliveries.stream()
+                    .collect(Collectors.groupingBy(Delivery::partition))
+                    .forEach((target, ofPartition) -> {
+                        session.leaseMillis = ofPartition.get(0).leaseMillis();
+                        LeasedRecordEncoder.encode(ofPartition, result(target));
+                    });
         }
 
         private PartitionData result(SharedPartition target) {
@@ -257,7 +266,8 @@ final class ShareFetchHandlers {
         private PartitionData result(SessionPartition partition) {
             return results.computeIfAbsent(partition.topicId(), absent -> new TreeMap<>())
                     .computeIfAbsent(partition.partition(), number -> {
-                        var result = new PartitionData().setPartitionIndex(number).setRecords(MemoryRecords.EMPTY);
+                        var result =
+                                new PartitionData().setPartitionIndex(number).setRecords(MemoryRecords.EMPTY);
                         result.currentLeader().setLeaderId(-1).setLeaderEpoch(-1);
                         return result;
                     });

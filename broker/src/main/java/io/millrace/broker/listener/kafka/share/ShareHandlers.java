@@ -24,6 +24,10 @@ public final class ShareHandlers {
         ShareDescribeHandlers groups = new ShareDescribeHandlers(apis);
         handlers.add(ApiKeys.SHARE_GROUP_DESCRIBE, 1, 1, ShareGroupDescribeRequestData.class, groups::describe);
         handlers.add(
-                ApiKeys.DESCRIBE_SHARE_GROUP_OFFSETS, 0, 1, DescribeShareGroupOffsetsRequestData.class, groups::offsets);
+                ApiKeys.DESCRIBE_SHARE_GROUP_OFFSETS,
+                0,
+                1,
+                DescribeShareGroupOffsetsRequestData.class,
+                groups::offsets);
     }
 }

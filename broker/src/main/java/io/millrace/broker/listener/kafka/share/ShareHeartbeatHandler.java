@@ -93,7 +93,8 @@ final class ShareHeartbeatHandler {
             Map<Long, Integer> partitionCounts = new TreeMap<>();
             subscriber.topics().forEach(name -> apis.metadata()
                     .topic(name, request.context())
-                    .ifPresent(topic -> partitionCounts.put(topic.id(), topic.partitions().size())));
+                    .ifPresent(topic ->
+                            partitionCounts.put(topic.id(), topic.partitions().size())));
             request.connectionState().put(new LastHeartbeat(subscriber, partitionCounts));
             return new ShareGroupHeartbeatResponseData()
                     .setMemberEpoch(MEMBER_EPOCH)

@@ -16,11 +16,13 @@ class RouteStateMachineTest {
     }
 
     private RouteReply create(String name, long from, long to) {
-        return machine.handle(new RouteCommand.Create(route(name, from, to), List.of(0L)), 0).reply();
+        return machine.handle(new RouteCommand.Create(route(name, from, to), List.of(0L)), 0)
+                .reply();
     }
 
     private RouteReply.Summary describe(String name) {
-        return (RouteReply.Summary) machine.handle(new RouteCommand.Describe(name), 0).reply();
+        return (RouteReply.Summary)
+                machine.handle(new RouteCommand.Describe(name), 0).reply();
     }
 
     @Test
@@ -55,7 +57,9 @@ class RouteStateMachineTest {
         create("a", 1, 3);
 
         StepResult scan = new StepResult.Scanned(List.of(1L), 5, 5, 1, RouteCounts.NONE);
-        assertThat(machine.handle(new RouteCommand.StepEnded(route("a", 1, 2), 0, scan), 0).records()).isEmpty();
+        assertThat(machine.handle(new RouteCommand.StepEnded(route("a", 1, 2), 0, scan), 0)
+                        .records())
+                .isEmpty();
         assertThat(machine.handle(delete, 0).records()).isEmpty();
     }
 

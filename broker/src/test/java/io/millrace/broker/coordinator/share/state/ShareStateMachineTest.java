@@ -1,9 +1,12 @@
 package io.millrace.broker.coordinator.share.state;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.millrace.broker.coordinator.format.StoredShareRecord;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
+import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -17,10 +20,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-
-import static org.assertj.core.api.Assertions.assertThat;
-
-import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
 
 /** Tests one group on one partition. Effects complete at once, except for scans at the end of the log. */
 class ShareStateMachineTest {
@@ -66,7 +65,9 @@ class ShareStateMachineTest {
         }
         acquire("a", 1);
         settle("a", Action.RELEASE, 0);
-        assertThat(deadLetters).extracting(ShareEffect.FailedMessage::retryCount).containsExactly(3);
+        assertThat(deadLetters)
+                .extracting(ShareEffect.FailedMessage::retryCount)
+                .containsExactly(3);
         assertThat(progress()).isEqualTo(new ShareReply.PartitionProgress(PARTITION, 1, 1, 0, 0, 0, 1, 0));
         assertThat(ShareSettings.DEFAULT.backoffAfter(1_000)).isEqualTo(30_000);
     }
@@ -93,7 +94,8 @@ class ShareStateMachineTest {
         join(Map.of("max.retries", "1"));
         acquire("a", 1);
         assertThat(acquire("b", 1)).isEmpty();
-        assertThat(send(new ShareCommand.Delete("g"))).isEqualTo(new ShareReply.Rejected(new ApiError.GroupNotEmpty("g", 1)));
+        assertThat(send(new ShareCommand.Delete("g")))
+                .isEqualTo(new ShareReply.Rejected(new ApiError.GroupNotEmpty("g", 1)));
         completions.clear();
         send(new ShareCommand.Leave("g", "a"));
         assertThat(completions).isNotEmpty();
@@ -170,14 +172,19 @@ class ShareStateMachineTest {
     void groupCanStartAtTheEndAndForgetsADeletedTopic() {
         produce(0, 2);
         join(Map.of("auto.offset.reset", "latest"));
-        assertThat(completions).extracting(StateChange.Completion::reply).containsExactly(new ShareReply.Joined(true, 30_000));
+        assertThat(completions)
+                .extracting(StateChange.Completion::reply)
+                .containsExactly(new ShareReply.Joined(true, 30_000));
         produce(0, 1);
         assertThat(acquire("a", 5)).containsExactly(2L);
         collect(machine.metadataChanged(
-                new ClusterMetadata(Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), 9), now));
+                new ClusterMetadata(
+                        Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), 9),
+                now));
         join(Map.of());
         failOver();
-        assertThat(((ShareReply.Described) send(new ShareCommand.Describe("g"))).partitions()).isEmpty();
+        assertThat(((ShareReply.Described) send(new ShareCommand.Describe("g"))).partitions())
+                .isEmpty();
         assertThat(machine.load().tracked()).isZero();
     }
 
@@ -193,7 +200,8 @@ class ShareStateMachineTest {
 
     @Test
     void invalidSettingsCreateNoGroup() {
-        for (var bad : List.of(Map.of("lease", "1"), Map.of("lease.ms", "99"), Map.of("ttl.ms", "1h"), Map.of("ordering", ""))) {
+        for (var bad : List.of(
+                Map.of("lease", "1"), Map.of("lease.ms", "99"), Map.of("ttl.ms", "1h"), Map.of("ordering", ""))) {
             assertThat(send(new ShareCommand.Alter("g", bad, List.of(), "n"))).isInstanceOf(ShareReply.Rejected.class);
         }
         assertThat(log).isEmpty();
@@ -202,7 +210,8 @@ class ShareStateMachineTest {
     @Test
     void damagedGroupRejectsRequestsUntilItIsDeleted() {
         join(Map.of());
-        log.add(new ShareRecord("g", StoredShareRecord.newBuilder().setDamaged(true).build()));
+        log.add(new ShareRecord(
+                "g", StoredShareRecord.newBuilder().setDamaged(true).build()));
         failOver();
         assertThat(send(new ShareCommand.Describe("g"))).isInstanceOf(ShareReply.Rejected.class);
         send(new ShareCommand.Delete("g"));
@@ -238,18 +247,25 @@ class ShareStateMachineTest {
     private List<Long> acquire(String member, int count) {
         List<ShareReply.Lease> leases = List.of();
         for (int i = 0; i < 2 && leases.isEmpty(); i++) {
-            leases = ((ShareReply.Acquired) send(new ShareCommand.Acquire("g", member, Set.of(5L), Set.of(), count, 1_000))).leases();
+            leases = ((ShareReply.Acquired)
+                            send(new ShareCommand.Acquire("g", member, Set.of(5L), Set.of(), count, 1_000)))
+                    .leases();
         }
         return leases.stream().map(lease -> lease.location().offset()).toList();
     }
 
     private boolean settle(String member, Action action, long offset) {
         var actions = List.of(new ShareCommand.LeaseAction(PARTITION, List.of(offset), action));
-        return ((ShareReply.Settled) send(new ShareCommand.Settle("g", member, actions))).notLeased().get(0).isEmpty();
+        return ((ShareReply.Settled) send(new ShareCommand.Settle("g", member, actions)))
+                .notLeased()
+                .get(0)
+                .isEmpty();
     }
 
     private ShareReply.PartitionProgress progress() {
-        return ((ShareReply.Described) send(new ShareCommand.Describe("g"))).partitions().get(0);
+        return ((ShareReply.Described) send(new ShareCommand.Describe("g")))
+                .partitions()
+                .get(0);
     }
 
     private void advance(long millis) {
@@ -293,7 +309,8 @@ class ShareStateMachineTest {
         List<ShareCommand.ScannedMessage> source = scan.redrivenTopicId() == 0
                 ? topic
                 : IntStream.range(0, deadLetters.size())
-                        .mapToObj(i -> new MessageLocation(PARTITION, deadLetters.get(i).location().offset(), DEAD_LETTER_TOPIC, i))
+                        .mapToObj(i -> new MessageLocation(
+                                PARTITION, deadLetters.get(i).location().offset(), DEAD_LETTER_TOPIC, i))
                         .map(location -> new ShareCommand.ScannedMessage(location, 1, now, 1))
                         .toList();
         int from = scan.offset() == ShareEffect.LATEST ? source.size() : (int) Math.max(logStart, scan.offset());

@@ -1,8 +1,8 @@
 package io.millrace.broker.coordinator.transaction.simulation;
 
-import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.OpenTransaction;
@@ -76,7 +76,12 @@ final class SimulatedPartition {
     private long position;
     int truncations;
 
-    SimulatedPartition(PartitionKey key, SimulatedNetwork network, TransactionBug bug, TransactionChecker checker, int failoverMillis) {
+    SimulatedPartition(
+            PartitionKey key,
+            SimulatedNetwork network,
+            TransactionBug bug,
+            TransactionChecker checker,
+            int failoverMillis) {
         this.key = key;
         this.network = network;
         this.bug = bug;

@@ -1,9 +1,9 @@
 package io.millrace.broker.coordinator.transaction.simulation;
 
-import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.simulation.SimulatedNetwork.Delivery;
 import io.millrace.broker.coordinator.transaction.state.Participants;
 import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;

@@ -1,8 +1,5 @@
 package io.millrace.broker.coordinator.transaction.simulation;
 
-import io.millrace.broker.coordinator.simulation.RuntimeBug;
-import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
-import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.group.GroupCoordinator;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
@@ -10,6 +7,9 @@ import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.coordinator.simulation.RuntimeBug;
+import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinator;
 import io.millrace.broker.coordinator.transaction.state.Participants;
 import io.millrace.broker.coordinator.transaction.state.Participation;
@@ -273,7 +273,9 @@ final class TransactionSimulation {
                 bug == TransactionBug.SENDS_MARKERS_BEFORE_COMMIT,
                 bug == TransactionBug.FORGETS_MARKERS_IN_FAILOVER,
                 bug == TransactionBug.IGNORES_TIMEOUTS,
-                record -> bug == TransactionBug.REPORTS_ORPHANS_WHEN_DEPOSED && record instanceof TransactionRecord.Barrier,
-                record -> bug == TransactionBug.FORGETS_PENDING_OFFSETS_IN_CHECKPOINTS && record instanceof CoordinatorRecord.PendingOffset);
+                record -> bug == TransactionBug.REPORTS_ORPHANS_WHEN_DEPOSED
+                        && record instanceof TransactionRecord.Barrier,
+                record -> bug == TransactionBug.FORGETS_PENDING_OFFSETS_IN_CHECKPOINTS
+                        && record instanceof CoordinatorRecord.PendingOffset);
     }
 }

@@ -17,7 +17,11 @@ class AcknowledgementBatchesTest {
     private final AcknowledgementBatches batches = new AcknowledgementBatches();
 
     private void add(long first, long last, int... types) {
-        batches.add(PARTITION, first, last, IntStream.of(types).mapToObj(type -> (byte) type).toList());
+        batches.add(
+                PARTITION,
+                first,
+                last,
+                IntStream.of(types).mapToObj(type -> (byte) type).toList());
     }
 
     @Test

@@ -1,13 +1,12 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.protocol.v1.DeleteGroupRequest;
-import io.millrace.protocol.v1.GroupServiceGrpc;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.shaded.kafka.common.Uuid;
@@ -37,15 +36,15 @@ import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.clients.consumer.OffsetAndMetadata;
-import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
+import org.apache.kafka.common.errors.InvalidRequestException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
@@ -76,7 +75,9 @@ class ShareGroupProtocolTest {
 
     /** Creates a topic and its group. The key of a message is its first letter. */
     private static Uuid fill(String name, String... messages) throws Exception {
-        var id = admin.createTopics(List.of(new NewTopic(name, 1, (short) 1))).topicId(name).get();
+        var id = admin.createTopics(List.of(new NewTopic(name, 1, (short) 1)))
+                .topicId(name)
+                .get();
         set(name, "share.auto.offset.reset", "earliest");
         Properties properties = KafkaTestClient.properties(broker.clientPort());
         properties.put("linger.ms", "60000"); // Closing sends one batch, which one poll receives.
@@ -105,7 +106,8 @@ class ShareGroupProtocolTest {
         return consumer;
     }
 
-    private static List<ConsumerRecord<String, String>> poll(KafkaShareConsumer<String, String> consumer, String... expected) {
+    private static List<ConsumerRecord<String, String>> poll(
+            KafkaShareConsumer<String, String> consumer, String... expected) {
         List<ConsumerRecord<String, String>> records = new ArrayList<>();
         consumer.poll(TIMEOUT).forEach(records::add);
         assertThat(records).extracting(ConsumerRecord::value).containsExactly(expected);
@@ -140,10 +142,15 @@ class ShareGroupProtocolTest {
 
             long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
             while (startOffset("jobs") != 3) {
-                assertThat(deadlineNanos - System.nanoTime()).as("the time left for the dead letter").isPositive();
+                assertThat(deadlineNanos - System.nanoTime())
+                        .as("the time left for the dead letter")
+                        .isPositive();
             }
             var unused = QueueServiceGrpc.newBlockingStub(broker.channel())
-                    .redriveDeadLetters(RedriveDeadLettersRequest.newBuilder().setGroup("jobs").setTopic("jobs").build());
+                    .redriveDeadLetters(RedriveDeadLettersRequest.newBuilder()
+                            .setGroup("jobs")
+                            .setTopic("jobs")
+                            .build());
             var redriven = poll(consumer, "reject").get(0);
             assertThat(redriven.offset()).isEqualTo(2);
             consumer.acknowledge(redriven);
@@ -182,7 +189,8 @@ class ShareGroupProtocolTest {
         set("managed", "share.record.lock.duration.ms", "45000");
         var resource = new ConfigResource(ConfigResource.Type.GROUP, "managed");
         assertThat(admin.describeConfigs(List.of(resource)).all().get().values())
-                .extracting(configs -> configs.get("share.record.lock.duration.ms").value())
+                .extracting(
+                        configs -> configs.get("share.record.lock.duration.ms").value())
                 .containsExactly("45000");
         assertThatThrownBy(() -> set("managed", "share.isolation.level", "read_uncommitted"))
                 .hasCauseInstanceOf(InvalidConfigurationException.class);
@@ -190,7 +198,9 @@ class ShareGroupProtocolTest {
                 .hasCauseInstanceOf(InvalidConfigurationException.class);
         try (var consumer = consumer("managed", "implicit")) {
             poll(consumer, "one");
-            assertThat(admin.listGroups(ListGroupsOptions.forShareGroups()).all().get())
+            assertThat(admin.listGroups(ListGroupsOptions.forShareGroups())
+                            .all()
+                            .get())
                     .extracting(GroupListing::groupId)
                     .contains("managed");
             assertThat(admin.describeShareGroups(names).all().get().values())
@@ -200,10 +210,17 @@ class ShareGroupProtocolTest {
             assertThatThrownBy(() -> admin.deleteShareGroups(names).all().get())
                     .hasCauseInstanceOf(GroupNotEmptyException.class);
         }
-        admin.alterConsumerGroupOffsets("managed", Map.of(new TopicPartition("managed", 0), new OffsetAndMetadata(1))).all().get();
-        assertThatThrownBy(() -> admin.deleteShareGroups(names).all().get()).hasCauseInstanceOf(InvalidRequestException.class);
-        assertThat(admin.listConsumerGroupOffsets("managed").partitionsToOffsetAndMetadata().get()).hasSize(1);
-        var unused = GroupServiceGrpc.newBlockingStub(broker.channel()).deleteGroup(DeleteGroupRequest.newBuilder().setGroup("managed").build());
+        admin.alterConsumerGroupOffsets("managed", Map.of(new TopicPartition("managed", 0), new OffsetAndMetadata(1)))
+                .all()
+                .get();
+        assertThatThrownBy(() -> admin.deleteShareGroups(names).all().get())
+                .hasCauseInstanceOf(InvalidRequestException.class);
+        assertThat(admin.listConsumerGroupOffsets("managed")
+                        .partitionsToOffsetAndMetadata()
+                        .get())
+                .hasSize(1);
+        var unused = GroupServiceGrpc.newBlockingStub(broker.channel())
+                .deleteGroup(DeleteGroupRequest.newBuilder().setGroup("managed").build());
         admin.deleteShareGroups(names).all().get();
         assertThatThrownBy(() -> admin.describeShareGroups(names).all().get())
                 .hasCauseInstanceOf(GroupIdNotFoundException.class);
@@ -216,7 +233,10 @@ class ShareGroupProtocolTest {
                 var other = new KafkaTestClient(broker.clientPort())) {
             poll(holder, "one");
             assertThat(acknowledge(other, topic, 1).errorCode()).isEqualTo(Errors.SHARE_SESSION_NOT_FOUND.code());
-            other.call(new ShareFetchRequestData().setGroupId("raw").setMemberId("other"), 1, ShareFetchResponseData.class);
+            other.call(
+                    new ShareFetchRequestData().setGroupId("raw").setMemberId("other"),
+                    1,
+                    ShareFetchResponseData.class);
             assertThat(acknowledge(other, topic, 2).errorCode()).isEqualTo(Errors.INVALID_SHARE_SESSION_EPOCH.code());
             assertThat(acknowledge(other, topic, 1).responses())
                     .extracting(one -> one.partitions().get(0).errorCode())
@@ -229,23 +249,32 @@ class ShareGroupProtocolTest {
         }
     }
 
-    private static ShareAcknowledgeResponseData acknowledge(KafkaTestClient client, Uuid topicId, int epoch) throws IOException {
+    private static ShareAcknowledgeResponseData acknowledge(KafkaTestClient client, Uuid topicId, int epoch)
+            throws IOException {
         var batch = new ShareAcknowledgeRequestData.AcknowledgementBatch().setAcknowledgeTypes(List.of((byte) 1));
         var topic = new ShareAcknowledgeRequestData.AcknowledgeTopic().setTopicId(topicId);
-        topic.partitions().add(new ShareAcknowledgeRequestData.AcknowledgePartition().setAcknowledgementBatches(List.of(batch)));
-        var request = new ShareAcknowledgeRequestData().setGroupId("raw").setMemberId("other").setShareSessionEpoch(epoch);
+        topic.partitions()
+                .add(new ShareAcknowledgeRequestData.AcknowledgePartition().setAcknowledgementBatches(List.of(batch)));
+        var request = new ShareAcknowledgeRequestData()
+                .setGroupId("raw")
+                .setMemberId("other")
+                .setShareSessionEpoch(epoch);
         request.topics().add(topic);
         return client.call(request, 1, ShareAcknowledgeResponseData.class);
     }
 
     @Test
     void aTopicIsAssignedOnceItExists() throws Exception {
-        var next = new ShareGroupHeartbeatRequestData().setGroupId("late").setMemberId("member").setMemberEpoch(1);
+        var next = new ShareGroupHeartbeatRequestData()
+                .setGroupId("late")
+                .setMemberId("member")
+                .setMemberEpoch(1);
         var join = next.duplicate().setMemberEpoch(0).setSubscribedTopicNames(List.of("late"));
         var response = ShareGroupHeartbeatResponseData.class;
         try (var client = new KafkaTestClient(broker.clientPort())) {
             assertThat(client.call(next, 1, response).errorCode()).isEqualTo(Errors.UNKNOWN_MEMBER_ID.code());
-            assertThat(client.call(join, 1, response).assignment().topicPartitions()).isEmpty();
+            assertThat(client.call(join, 1, response).assignment().topicPartitions())
+                    .isEmpty();
             Uuid topic = fill("late");
             assertThat(client.call(next, 1, response).assignment().topicPartitions())
                     .extracting(assigned -> assigned.topicId())
