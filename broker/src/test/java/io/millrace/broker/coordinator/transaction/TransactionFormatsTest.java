@@ -108,12 +108,12 @@ class TransactionFormatsTest {
 
     @Test
     void commandsAreStable() {
-        String write = "'id':'t','producer':" + OLD_JSON + ",'participants':" + BOTH_JSON + "}";
+        String write = "'id':'t','producer':" + OLD_JSON + ",'participants':" + BOTH_JSON;
         assertSent(
                 new TransactionCommand.Init("t", 100, Optional.empty(), -1),
                 "{'type':'init','id':'t','timeoutMillis':100,'previous':null,'spareProducerId':-1}");
-        assertSent(new TransactionCommand.Add("t", OLD, BOTH), "{'type':'add'," + write);
-        assertSent(new TransactionCommand.Verify("t", OLD, BOTH), "{'type':'verify'," + write);
+        assertSent(new TransactionCommand.Add("t", OLD, BOTH), "{'type':'add'," + write + ",'sharesEpoch':false}");
+        assertSent(new TransactionCommand.Verify("t", OLD, BOTH), "{'type':'verify'," + write + "}");
         assertSent(
                 new TransactionCommand.End("t", OLD, true, true, false, 8),
                 "{'type':'end','id':'t','producer':" + OLD_JSON
