@@ -12,6 +12,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.record.TransactionMarker;
 
 /** The dependency rules of this module. */
@@ -42,7 +43,9 @@ class PurityTest {
     static final ArchRule purePackagesDependOnlyOnPlainJava = classes()
             .that(PURE)
             .should()
-            .onlyDependOnClassesThat(PURE.or(PLAIN_JAVA).or(equivalentTo(TransactionMarker.class)));
+            .onlyDependOnClassesThat(PURE.or(PLAIN_JAVA)
+                    .or(equivalentTo(TransactionMarker.class))
+                    .or(equivalentTo(Idempotence.class)));
 
     /** The metadata quorum runs on the same Raft packages. */
     @ArchTest

@@ -44,7 +44,7 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.errors.GroupNotEmptyException;
 import org.apache.kafka.common.errors.InvalidConfigurationException;
-import org.apache.kafka.common.errors.InvalidRequestException;
+import org.apache.kafka.common.errors.InvalidGroupIdException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.AfterAll;
@@ -214,7 +214,7 @@ class ShareGroupProtocolTest {
                 .all()
                 .get();
         assertThatThrownBy(() -> admin.deleteShareGroups(names).all().get())
-                .hasCauseInstanceOf(InvalidRequestException.class);
+                .hasCauseInstanceOf(InvalidGroupIdException.class);
         assertThat(admin.listConsumerGroupOffsets("managed")
                         .partitionsToOffsetAndMetadata()
                         .get())
