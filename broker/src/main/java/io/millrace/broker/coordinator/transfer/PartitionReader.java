@@ -35,7 +35,8 @@ import org.jspecify.annotations.Nullable;
 public final class PartitionReader {
     private static final long ATTEMPT_TIMEOUT_MILLIS = 5_000;
     private static final int FETCH_BYTES_MAX = 512 << 10;
-    private static final ReadMode COMMITTED = new ReadMode(false, false, true);
+    private static final ReadMode LEADER = new ReadMode(false, false, true);
+    private static final ReadMode ANY_REPLICA = new ReadMode(true, false, true);
 
     private final TransferPool pool = new TransferPool("internal-reader");
     private final TopicResolver topics;
@@ -97,11 +98,8 @@ public final class PartitionReader {
         if (target == null) {
             return CompletableFuture.completedFuture(then.apply(new ReadResult(List.of(), from, 0, from, true)));
         }
-        long waitUntil = gateway.nowMillis() + waitMillis;
         int fetchBytes = Math.max(1, Math.min(selection.bytesMax, FETCH_BYTES_MAX));
-        PartitionRequest request = new PartitionRequest.Fetch(from, fetchBytes, 1, waitUntil, COMMITTED);
-        return gateway.send(target, request, waitUntil + ATTEMPT_TIMEOUT_MILLIS)
-                .response()
+        return fetchNearest(target, from, fetchBytes, waitMillis)
                 .<CompletionStage<T>>handle((reply, thrown) -> {
                     if (thrown == null) {
                         PartitionReply.Fetched fetched = (PartitionReply.Fetched) reply;
@@ -116,6 +114,19 @@ public final class PartitionReader {
                     return CompletableFuture.failedFuture(thrown);
                 })
                 .thenCompose(stage -> stage);
+    }
+
+    /** Prefers this broker's replica. Only the leader is trusted with an empty result, because a follower can lag. */
+    private CompletionStage<PartitionReply> fetchNearest(
+            PartitionTarget target, long from, int bytes, long waitMillis) {
+        long waitUntil = gateway.nowMillis() + waitMillis;
+        long deadline = waitUntil + ATTEMPT_TIMEOUT_MILLIS;
+        PartitionRequest fromLeader = new PartitionRequest.Fetch(from, bytes, 1, waitUntil, LEADER);
+        return gateway.send(target, new PartitionRequest.Fetch(from, bytes, 1, 0, ANY_REPLICA), deadline)
+                .response()
+                .thenCompose(reply -> ((PartitionReply.Fetched) reply).batches().isEmpty()
+                        ? gateway.send(target, fromLeader, deadline).response()
+                        : CompletableFuture.completedFuture(reply));
     }
 
     private <T> CompletionStage<T> decode(
