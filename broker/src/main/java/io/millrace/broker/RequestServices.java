@@ -26,6 +26,7 @@ import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.coordinator.transfer.PartitionReader;
+import io.millrace.broker.listener.http.BrowserSessions;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
@@ -34,6 +35,7 @@ import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerGauges;
 import io.millrace.broker.observability.metrics.RequestMeters;
+import io.millrace.broker.observability.metrics.StatusExchange;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
@@ -117,6 +119,7 @@ final class RequestServices {
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
+        GroupLagCache lags = GroupLagCache.of(groups, this::isLedLocally, SharedState::monotonicMillis);
         Apis.Backend backend = new Apis.Backend(
                 newAuthenticator(),
                 new AccessControl(resources.authorizer(topics::metadata), resources.audit()),
@@ -137,17 +140,24 @@ final class RequestServices {
                 inspection,
                 shared.liveness()::isAlive,
                 health,
+                new StatusExchange(context, health, resources.metrics().requests(), lags),
                 shared.diskReport(),
                 responseMemory,
                 shared.clocks()::latestMillis,
                 resources.metrics().requests()::recordError);
         resources.metrics().requests().registerAuthenticationFailures(ClusterAuthenticator.MECHANISMS);
         Apis apis = Apis.create(liveSettings, backend, system.executionContext());
-        registerGauges(gateway, apis, health, groups);
+        registerGauges(gateway, apis, health, lags);
         resources
                 .management()
                 .initialize(new ManagementBackend.Components(
-                        apis, resources.readiness(), settings.http().allowsChanges()));
+                        apis,
+                        resources.readiness(),
+                        settings.http().allowsChanges(),
+                        new BrowserSessions(
+                                settings.brokerId() + "-"
+                                        + settings.http().advertised().port(),
+                                SharedState::monotonicMillis)));
         return apis;
     }
 
@@ -256,8 +266,7 @@ final class RequestServices {
         return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
     }
 
-    private void registerGauges(
-            PartitionGateway gateway, Apis apis, HealthService health, GroupCoordinatorClient groups) {
+    private void registerGauges(PartitionGateway gateway, Apis apis, HealthService health, GroupLagCache lags) {
         BrokerGauges.Sources sources = new BrokerGauges.Sources(
                 settings.brokerId(),
                 Version.TEXT,
@@ -275,7 +284,7 @@ final class RequestServices {
                 shared.diskReport(),
                 resources.connections().peers(),
                 health,
-                GroupLagCache.of(groups, this::isLedLocally, SharedState::monotonicMillis));
+                lags);
         resources.metrics().registerGauges(sources);
         resources.metrics().requests().observeFilterFailures(apis.fetch()::filterFailures);
     }

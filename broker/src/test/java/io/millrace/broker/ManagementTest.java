@@ -451,4 +451,32 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(dump).contains("RUNNABLE", "millrace", "    at java.base");
         assertThat(dump.lines().filter(line -> line.startsWith("\"")).count()).isGreaterThan(10);
     }
+
+    @Test
+    void recordsCanBeProducedAndFetchedInPages() throws Exception {
+        String name = newTopic(1);
+        String start = "{\"topic\": \"" + name + "\"";
+        String many = "{\"value\": \"eA==\"},".repeat(600) + "{\"key\": \"aw==\", \"headers\": [{\"key\": \"h\"}]}";
+
+        JsonNode produced = json(postAction("produce", start + ", \"records\": {\"records\": [" + many + "]}}"));
+        JsonNode page = json(postAction("fetch", start + "}"));
+        JsonNode filtered = json(postAction("fetch", start + ", \"filter\": \"key == 'k'\"}"));
+
+        assertThat(produced.at("/offsets/600").asLong()).isEqualTo(600);
+        assertThat(page.path("records")).hasSize(500);
+        assertThat(page.path("nextOffset").asLong()).isEqualTo(500);
+        assertThat(filtered.at("/records/0/offset").asLong()).isEqualTo(600);
+        assertThat(postAction("fetch", start + ", \"filter\": \"(\"}").statusCode())
+                .isEqualTo(400);
+        assertThat(json(postAction("list-offsets", start + "}")).path("latest").asLong())
+                .isEqualTo(601);
+        assertThat(json(postAction("describe-topic", "{\"name\": \"" + name + "\"}"))
+                        .at("/partitions/0/highWatermark")
+                        .asLong())
+                .isEqualTo(601);
+        assertThat(json(broker.http("/api/v1/status"))
+                        .at("/brokers/0/traffic/produceRecords")
+                        .asLong())
+                .isGreaterThan(600);
+    }
 }

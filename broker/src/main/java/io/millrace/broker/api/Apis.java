@@ -43,6 +43,7 @@ import io.millrace.broker.coordinator.share.ShareCoordinatorClient;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.observability.metrics.StatusExchange;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
@@ -117,6 +118,7 @@ public record Apis(
             InspectionService inspection,
             IntPredicate alive,
             HealthService health,
+            StatusExchange statuses,
             DiskReport disk,
             ResponseMemoryPool responseMemory,
             LongSupplier wallClockMillis,
@@ -210,6 +212,7 @@ public record Apis(
                         backend.alive(),
                         backend.disk(),
                         backend.health(),
+                        backend.statuses(),
                         backend.metrics(),
                         live));
         SecurityApi security = new SecurityApi(

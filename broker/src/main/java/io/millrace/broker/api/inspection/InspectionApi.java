@@ -35,6 +35,7 @@ import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.observability.health.HealthReport;
 import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.observability.metrics.StatusExchange;
 import io.millrace.broker.routing.ActiveReassignment;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.Leader;
@@ -64,6 +65,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiPredicate;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
@@ -98,6 +100,7 @@ public final class InspectionApi {
             IntPredicate alive,
             DiskReport disk,
             HealthService health,
+            StatusExchange statuses,
             Supplier<String> metrics,
             LiveSettings settings) {}
 
@@ -121,6 +124,22 @@ public final class InspectionApi {
         return sources.health().check().thenApply(report -> report.withTopics(access.visibleTopics(context)));
     }
 
+    /** Returns the status of all brokers that respond, without the topics and groups that the caller may not see. */
+    public CompletionStage<Views.ClusterStatus> status(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        Predicate<String> visible = access.visibleTopics(context);
+        Predicate<StatusExchange.GroupLag> visibleLag = lag ->
+                visible.test(lag.topic()) && access.allows(context, Operation.DESCRIBE, Resource.group(lag.group()));
+        return sources.statuses()
+                .collect()
+                .thenApply(all -> new Views.ClusterStatus(all.stream()
+                        .map(status -> new StatusExchange.BrokerStatus(
+                                status.health().withTopics(visible),
+                                status.traffic(),
+                                status.lags().stream().filter(visibleLag).toList()))
+                        .toList()));
+    }
+
     public Configuration configuration(RequestContext context) {
         access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
         BrokerSettings now = sources.settings().get();
@@ -139,6 +158,7 @@ public final class InspectionApi {
                                 b.brokerId(),
                                 b.client().toString(),
                                 b.http().toString(),
+                                b.rack(),
                                 sources.alive().test(b.brokerId()),
                                 metadata.stateOf(b.brokerId()),
                                 Math.round(100 * b.capacity()),

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import io.millrace.broker.config.ConfiguredValue;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
+import io.millrace.broker.observability.metrics.StatusExchange;
 import io.millrace.broker.routing.ActiveReassignment;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.BrokerState;
@@ -30,7 +31,16 @@ public final class Views {
      * @param replicas the number of replicas that it holds or is being assigned
      */
     public record Broker(
-            int id, String client, String http, boolean alive, BrokerState state, long capacityPercent, int replicas) {}
+            int id,
+            String client,
+            String http,
+            Optional<String> rack,
+            boolean alive,
+            BrokerState state,
+            long capacityPercent,
+            int replicas) {}
+
+    public record ClusterStatus(List<StatusExchange.BrokerStatus> brokers) {}
 
     public record Voters(List<Voter> members, int quorumSize) {}
 

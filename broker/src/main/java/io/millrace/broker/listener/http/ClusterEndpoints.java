@@ -11,6 +11,7 @@ final class ClusterEndpoints {
     static List<HttpEndpoint> endpoints(InspectionApi api) {
         return List.of(
                 HttpEndpoint.json("/api/v1/brokers", request -> api.brokers(request.caller())),
+                HttpEndpoint.asyncJson("/api/v1/status", request -> api.status(request.caller())),
                 HttpEndpoint.json("/api/v1/disk", request -> api.disk(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/controller", request -> api.controller(request.caller())),
                 HttpEndpoint.json("/api/v1/voters", request -> api.voters(request.caller())),

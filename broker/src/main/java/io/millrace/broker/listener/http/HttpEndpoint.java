@@ -15,8 +15,9 @@ import java.util.function.Function;
  * An HTTP method and path, with its handler.
  *
  * @param path the path template, in which each parameter is a whole segment in braces: {@code /api/v1/topics/{topic}}
+ * @param isChange whether {@code http.read-only} forbids it
  */
-record HttpEndpoint(HttpMethod method, String path, Handler handler) {
+record HttpEndpoint(HttpMethod method, String path, boolean isChange, Handler handler) {
 
     /** A request handler. It may throw or fail with any exception that {@link ErrorResponses} can map. */
     @FunctionalInterface
@@ -51,12 +52,17 @@ record HttpEndpoint(HttpMethod method, String path, Handler handler) {
     }
 
     static HttpEndpoint get(String path, Handler handler) {
-        return new HttpEndpoint(HttpMethods.GET, path, handler);
+        return new HttpEndpoint(HttpMethods.GET, path, false, handler);
     }
 
     /** Creates a POST endpoint with a JSON body. */
     static HttpEndpoint post(String path, Handler handler) {
-        return new HttpEndpoint(HttpMethods.POST, path, handler);
+        return new HttpEndpoint(HttpMethods.POST, path, true, handler);
+    }
+
+    /** Creates a POST endpoint with a JSON body that does not change the cluster. */
+    static HttpEndpoint query(String path, Handler handler) {
+        return new HttpEndpoint(HttpMethods.POST, path, false, handler);
     }
 
     /** Returns the path parameters, or empty if the path does not match. */

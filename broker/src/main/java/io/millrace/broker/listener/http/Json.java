@@ -36,10 +36,14 @@ final class Json {
     }
 
     static HttpResponse of(int status, Object content) {
+        return HttpResponse.create()
+                .withStatus(StatusCodes.get(status))
+                .withEntity(ContentTypes.APPLICATION_JSON, bytes(content));
+    }
+
+    static byte[] bytes(Object content) {
         try {
-            return HttpResponse.create()
-                    .withStatus(StatusCodes.get(status))
-                    .withEntity(ContentTypes.APPLICATION_JSON, MAPPER.writeValueAsBytes(content));
+            return MAPPER.writeValueAsBytes(content);
         } catch (JsonProcessingException e) {
             throw new IllegalStateException(e); // The content is always plain records, so this is a bug.
         }

@@ -17,7 +17,7 @@ public final class ManagementBackend extends Setup {
      *
      * @param allowsChanges false if {@code http.read-only} is on
      */
-    public record Components(Apis apis, Readiness readiness, boolean allowsChanges) {}
+    public record Components(Apis apis, Readiness readiness, boolean allowsChanges, BrowserSessions sessions) {}
 
     /** Provides the components. Must be called before Akka Management starts. */
     public void initialize(Components initialized) {

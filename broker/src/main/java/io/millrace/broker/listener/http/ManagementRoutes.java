@@ -52,6 +52,8 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                         TransactionEndpoints.endpoints(components.apis().transactions()),
                         ProcessEndpoints.endpoints(components.apis()),
                         SecurityEndpoints.endpoints(components.apis().security()),
+                        RecordEndpoints.endpoints(components.apis()),
+                        components.sessions().endpoints(),
                         ActionEndpoints.endpoints(components))
                 .flatMap(List::stream)
                 .toList();
@@ -91,7 +93,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         try {
             String body = "";
             if (endpoint.method().equals(HttpMethods.POST)) {
-                checkMayChange(request, allowsChanges);
+                checkMayChange(request, allowsChanges || !endpoint.isChange());
                 body = ((HttpEntity.Strict) request.entity()).getData().utf8String(); // see ManagementServer
             }
             return endpoint.handler()
@@ -104,16 +106,18 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     /**
      * Checks that a request may change the cluster. A browser resends passwords and client certificates, so
      * cross-site request forgery must be prevented. A browser sends JSON to another site only after a CORS preflight
-     * request, which this server does not grant. Browsers also identify themselves with an Origin header.
+     * request, which this server does not grant. The same holds for the console's own header.
      */
     static void checkMayChange(HttpRequest request, boolean allowsChanges) {
         if (!allowsChanges) {
             throw new ErrorResponses.HttpException(
                     403, "CHANGES_NOT_ALLOWED", "millrace.http.read-only is on for this broker");
         }
-        if (request.getHeader("Origin").isPresent()) {
+        if (request.getHeader("Origin").isPresent() && !BrowserSessions.isFromConsole(request)) {
             throw new ErrorResponses.HttpException(
-                    403, "CHANGES_NOT_ALLOWED", "changes from web pages are not accepted");
+                    403,
+                    "CHANGES_NOT_ALLOWED",
+                    "requests from web pages need the header " + BrowserSessions.TOKEN_HEADER);
         }
         if (!request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
             throw new ErrorResponses.HttpException(

@@ -92,6 +92,8 @@ public final class ManagementServer {
     private final Function<HttpRequest, CompletionStage<HttpResponse>> routes;
     private final HostFilter hosts;
     private final Authenticator authenticator;
+    private final BrowserSessions sessions;
+    private final ConsoleFiles console = new ConsoleFiles();
     private final AccessControl access;
     private final Limits limits;
     private final ReceiveMemoryPool bodies;
@@ -105,12 +107,14 @@ public final class ManagementServer {
             Function<HttpRequest, CompletionStage<HttpResponse>> routes,
             HostFilter hosts,
             Authenticator authenticator,
+            BrowserSessions sessions,
             AccessControl access,
             Limits limits) {
         this.system = system;
         this.routes = routes;
         this.hosts = hosts;
         this.authenticator = authenticator;
+        this.sessions = sessions;
         this.access = access;
         this.limits = limits;
         this.bodies = new ReceiveMemoryPool(limits.bodiesBytesMax());
@@ -124,8 +128,20 @@ public final class ManagementServer {
             AccessControl access,
             Optional<BrokerTls> tls) {
         var routes = AkkaManagement.get(system).getRoutes().handler(system);
+        BrowserSessions sessions = system.settings()
+                .setup()
+                .get(ManagementBackend.class)
+                .orElseThrow()
+                .components()
+                .sessions();
         return new ManagementServer(
-                        system, routes, new HostFilter(settings), authenticator, access, Limits.of(settings.akka()))
+                        system,
+                        routes,
+                        new HostFilter(settings),
+                        authenticator,
+                        sessions,
+                        access,
+                        Limits.of(settings.akka()))
                 .bind(settings.http().address(), tls);
     }
 
@@ -165,7 +181,7 @@ public final class ManagementServer {
                 })
                 .mapAsync(1, request -> {
                     markUsed(connection);
-                    return handle(request);
+                    return handle(request).thenApply(response -> forBrowsers(request, response));
                 });
     }
 
@@ -197,7 +213,17 @@ public final class ManagementServer {
         connections.remove(connection);
     }
 
+    /** The console has its own login form, so it gets no challenge, which would open the browser's password dialog. */
+    private static HttpResponse forBrowsers(HttpRequest request, HttpResponse response) {
+        return (BrowserSessions.isFromConsole(request) ? response.removeHeader("WWW-Authenticate") : response)
+                .addHeaders(ConsoleFiles.SECURITY_HEADERS);
+    }
+
     private CompletionStage<HttpResponse> handle(HttpRequest request) {
+        Optional<HttpResponse> file = console.find(request);
+        if (file.isPresent()) {
+            return CompletableFuture.completedFuture(file.get());
+        }
         return CompletableFuture.completedFuture(request)
                 .thenCompose(this::authenticate)
                 .handle((session, thrown) -> thrown == null
@@ -212,6 +238,10 @@ public final class ManagementServer {
             return CompletableFuture.completedFuture(Session.ANONYMOUS);
         }
         hosts.check(request);
+        Optional<Session> loggedIn = sessions.find(request);
+        if (loggedIn.isPresent()) {
+            return CompletableFuture.completedFuture(loggedIn.get());
+        }
         // Leave the authenticator's threads, because a route may take long.
         return authenticator
                 .authenticate(

@@ -9,6 +9,7 @@ import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestListener;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
@@ -112,6 +113,20 @@ public final class RequestMeters implements RequestListener {
     /** Counts an error that was returned to a client, either for a request or for a part of it. */
     public void recordError(String reason) {
         errors.computeIfAbsent(reason, this::registerErrorCounter).increment();
+    }
+
+    public Traffic traffic() {
+        var latency = produce.takeSnapshot();
+        return new Traffic(
+                System.currentTimeMillis(),
+                topics.total(counters -> counters.produceRecords),
+                topics.total(counters -> counters.produceBytes),
+                topics.total(counters -> counters.fetchRecords),
+                topics.total(counters -> counters.fetchBytes),
+                latency.count(),
+                Arrays.stream(latency.histogramCounts())
+                        .map(bucket -> new Traffic.Bucket(bucket.bucket(TimeUnit.MILLISECONDS), (long) bucket.count()))
+                        .toList());
     }
 
     public void recordDenial() {

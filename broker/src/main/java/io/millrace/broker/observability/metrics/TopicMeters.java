@@ -4,11 +4,13 @@ import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
+import io.millrace.protocol.TopicName;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
 
 /**
  * The per-topic counters. A limited number of topics get their own series, and later ones share one. A deleted topic
@@ -112,5 +114,14 @@ final class TopicMeters {
                 .description(description)
                 .tags(Tags.of("topic", topic))
                 .register(registry);
+    }
+
+    /** Returns the sum of a counter over the users' topics. */
+    long total(Function<Counters, LongAdder> counter) {
+        return counter.apply(others).sum()
+                + byTopic.entrySet().stream()
+                        .filter(topic -> !TopicName.isInternal(topic.getKey()))
+                        .mapToLong(topic -> counter.apply(topic.getValue()).sum())
+                        .sum();
     }
 }

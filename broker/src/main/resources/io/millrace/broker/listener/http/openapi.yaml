@@ -5,7 +5,7 @@ info:
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
     Every broker serves this API on its HTTP port (millrace.http; by default port 9192 on the loopback address).
-    Records are produced and fetched over gRPC.
+    The web console at / uses only this API. Applications should produce and fetch on the client port.
 
     With millrace.security.enabled, the port uses HTTPS, and every request except /ready and /alive needs a password, a
     token or a client certificate. Missing or invalid credentials get status 401, and a denied operation gets 403.
@@ -23,7 +23,8 @@ info:
     - The values of settings and of error data are strings. Keys of maps are setting names or broker ids.
 
     Changes are POST requests with a JSON body and Content-Type: application/json. Requests from web pages (those with
-    an Origin header) are rejected. The API uses HTTP/1.1 and ignores requests to upgrade to HTTP/2.
+    an Origin header) must come from this port and have an X-CSRF-Token header. Some queries are POST requests too, and
+    millrace.http.read-only allows those. The API uses HTTP/1.1 and ignores requests to upgrade to HTTP/2.
 servers:
   - url: http://localhost:9192
   - url: https://localhost:9192
@@ -83,6 +84,198 @@ paths:
         "503":
           description: Some requests are not served (CRITICAL)
           content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
+  /api/v1/status:
+    get:
+      tags: [cluster]
+      operationId: status
+      summary: Get the health, traffic and consumer lag of each broker that responds within a second
+      responses:
+        "200":
+          description: The brokers, ordered by id
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [brokers]
+                additionalProperties: false
+                properties:
+                  brokers: {type: array, items: {$ref: "#/components/schemas/BrokerStatus"}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/login:
+    post:
+      tags: [security]
+      operationId: login
+      summary: Exchange the credentials of this request for a browser session on this broker
+      description: >-
+        Later requests send the cookie, and the token in the header X-CSRF-Token. The session ends after 12 hours, when
+        the credentials change or expire, or when the broker restarts. A request with that header, whatever its value,
+        gets no WWW-Authenticate challenge.
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false}}}}
+      responses:
+        "200":
+          description: The token, and a Set-Cookie header
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [csrfToken]
+                additionalProperties: false
+                properties:
+                  csrfToken: {type: string}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/logout:
+    post:
+      tags: [security]
+      operationId: logout
+      summary: End the browser session of this request
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/produce:
+    post:
+      tags: [changes]
+      operationId: produce
+      summary: Append records to one partition, all or none (MessageService.Produce)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic, records]
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                partition: {type: integer, description: By default chosen by the key of the first record}
+                records:
+                  type: object
+                  additionalProperties: false
+                  properties:
+                    records: {type: array, items: {$ref: "#/components/schemas/NewRecord"}}
+            example: {topic: orders, records: {records: [{value: aGVsbG8=}]}}
+      responses:
+        "200":
+          description: The position of each record
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [partition, offsets]
+                additionalProperties: false
+                properties:
+                  partition: {type: integer}
+                  offsets: {type: array, items: {type: integer}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/fetch:
+    post:
+      tags: [cluster]
+      operationId: fetch
+      summary: Read up to 500 records or 256 KiB from one partition (MessageService.Fetch)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic]
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                partition: {type: integer}
+                offset: {type: integer}
+                maxBytes: {type: integer, description: A first record that is larger is still returned}
+                maxWaitMillis: {type: integer}
+                isolation: {enum: [READ_COMMITTED, READ_UNCOMMITTED]}
+                filter: {type: string, description: A CEL expression}
+            example: {topic: orders, partition: 0, offset: 0}
+      responses:
+        "200":
+          description: The records. Continue at nextOffset, which can advance even if there are none
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [records, nextOffset, logStartOffset, highWatermark]
+                additionalProperties: false
+                properties:
+                  records: {type: array, items: {$ref: "#/components/schemas/DeadLetterRecord"}}
+                  nextOffset: {type: integer}
+                  logStartOffset: {type: integer}
+                  highWatermark: {type: integer}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/list-offsets:
+    post:
+      tags: [cluster]
+      operationId: listOffsets
+      summary: Get a partition's offset range, and the offset for a time (MessageService.ListOffsets)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic]
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                partition: {type: integer}
+                timestampMillis: {type: integer}
+      responses:
+        "200":
+          description: The offsets
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [earliest, latest, offsetAtTimestamp, timestampMillis, lastStableOffset]
+                additionalProperties: false
+                properties:
+                  earliest: {type: integer}
+                  latest: {type: integer}
+                  offsetAtTimestamp: {$ref: "#/components/schemas/MaybeCount"}
+                  timestampMillis: {$ref: "#/components/schemas/MaybeCount"}
+                  lastStableOffset: {type: integer}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/describe-topic:
+    post:
+      tags: [cluster]
+      operationId: describeTopic
+      summary: Get the offsets, size and in-sync replicas of a topic's partitions (AdminService.DescribeTopic)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: {type: string}
+      responses:
+        "200":
+          description: The topic
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [topic, partitions]
+                additionalProperties: false
+                properties:
+                  topic: {$ref: "#/components/schemas/CreatedTopic"}
+                  partitions:
+                    type: array
+                    items:
+                      type: object
+                      required: [partition, logStartOffset, highWatermark, sizeBytes, inSyncReplicas]
+                      additionalProperties: false
+                      properties:
+                        partition: {type: integer}
+                        logStartOffset: {$ref: "#/components/schemas/MaybeCount"}
+                        highWatermark: {$ref: "#/components/schemas/MaybeCount"}
+                        sizeBytes: {$ref: "#/components/schemas/MaybeCount"}
+                        inSyncReplicas: {type: array, items: {$ref: "#/components/schemas/Broker"}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/brokers:
     get:
       tags: [cluster]
@@ -1546,6 +1739,52 @@ components:
           description: The number of partitions in the cluster that have no leader
         lagEntriesMax: {$ref: "#/components/schemas/Count", description: "The largest follower lag, in log entries"}
         uncommittedEntriesMax: {$ref: "#/components/schemas/Count"}
+    NewRecord:
+      type: object
+      additionalProperties: false
+      properties:
+        timestampMillis: {type: integer}
+        key: {type: [string, "null"], contentEncoding: base64}
+        value: {type: [string, "null"], contentEncoding: base64}
+        headers:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            properties:
+              key: {type: string}
+              value: {type: [string, "null"], contentEncoding: base64}
+    BrokerStatus:
+      type: object
+      required: [health, traffic, lags]
+      additionalProperties: false
+      properties:
+        health: {$ref: "#/components/schemas/Health"}
+        traffic:
+          description: Totals since the broker started. Deleting a topic reduces them
+          type: object
+          additionalProperties: false
+          properties:
+            timeMillis: {type: integer}
+            produceRecords: {type: integer}
+            produceBytes: {type: integer}
+            fetchRecords: {type: integer}
+            fetchBytes: {type: integer}
+            produceRequests: {type: integer}
+            produceLatency:
+              description: The cumulative histogram of produceRequests
+              type: array
+              items:
+                type: object
+                additionalProperties: false
+                properties: {upToMillis: {type: number}, count: {type: integer}}
+        lags:
+          description: The 200 largest lags of the consumer groups that the broker coordinates
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            properties: {group: {type: string}, topic: {type: string}, records: {type: integer}}
     Brokers:
       type: object
       required: [clusterId, brokerId, controllerId, brokers]
@@ -1558,12 +1797,13 @@ components:
           type: array
           items:
             type: object
-            required: [id, client, http, alive, state, capacityPercent, replicas]
+            required: [id, client, http, rack, alive, state, capacityPercent, replicas]
             additionalProperties: false
             properties:
               id: {$ref: "#/components/schemas/Broker"}
               client: {type: string, description: The host:port of the gRPC API}
               http: {type: string, description: The host:port of this API}
+              rack: {$ref: "#/components/schemas/MaybeText"}
               alive: {type: boolean}
               state: {type: string, description: ACTIVE or DRAINING}
               capacityPercent:

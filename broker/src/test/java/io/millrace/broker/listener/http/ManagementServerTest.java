@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.api.request.AccessControl;
@@ -65,6 +66,7 @@ class ManagementServerTest {
                         request -> CompletableFuture.completedFuture(HttpResponse.create()),
                         new HostFilter(SETTINGS),
                         Authenticator.DISABLED,
+                        new BrowserSessions("test", () -> 0),
                         new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
                         new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19))
                 .bind(new HostPort("127.0.0.1", 0), tls)
@@ -241,5 +243,16 @@ class ManagementServerTest {
             old.getInputStream().transferTo(OutputStream.nullOutputStream());
             assertThat(old.getInputStream().read()).isEqualTo(-1);
         }
+    }
+
+    @Test
+    void consoleAndItsLibrariesAreServedButNoOtherResources() {
+        ConsoleFiles files = new ConsoleFiles();
+
+        assertThat(ConsoleFiles.ALIASES.keySet())
+                .allMatch(path -> files.find(HttpRequest.GET(path)).isPresent());
+        assertThat(files.find(HttpRequest.GET("/console/app.js"))).isPresent();
+        assertThat(List.of("/console/missing.js", "/console/..%2FMain.class", "/console/", "/reference.conf"))
+                .noneMatch(path -> files.find(HttpRequest.GET(path)).isPresent());
     }
 }

@@ -1,0 +1,76 @@
+package io.millrace.broker.listener.http;
+
+import akka.http.javadsl.model.ContentType;
+import akka.http.javadsl.model.ContentTypes;
+import akka.http.javadsl.model.HttpHeader;
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.headers.RawHeader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** The static files of the web console. They contain no data, so they need no authentication. Thread-safe. */
+final class ConsoleFiles {
+    private static final String ROOT = "/io/millrace/broker";
+    private static final Pattern OWN_FILE = Pattern.compile("/console(/pages)?/[a-z-]{1,30}\\.(js|css|svg)");
+
+    /** The resources whose names differ from their paths. The versions are those in {@code pom.xml}. */
+    static final Map<String, String> ALIASES = Map.of(
+            "/", ROOT + "/console/index.html",
+            "/console/lib/preact.js", "/META-INF/resources/webjars/preact/10.28.0/dist/preact.module.js",
+            "/console/lib/hooks.js", "/META-INF/resources/webjars/preact/10.28.0/hooks/dist/hooks.module.js",
+            "/console/lib/htm.js", "/META-INF/resources/_static/htm/3.1.1/dist/htm.module.js",
+            "/console/lib/uplot.js", "/META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.esm.js",
+            "/console/lib/uplot.css", "/META-INF/resources/webjars/uplot/1.6.30/dist/uPlot.min.css");
+
+    private static final Map<String, String> TYPES = Map.of(
+            "html", "text/html; charset=utf-8",
+            "js", "text/javascript; charset=utf-8",
+            "css", "text/css; charset=utf-8",
+            "svg", "image/svg+xml");
+
+    /** The hash allows the import map in {@code index.html}. Trusted Types forbid turning any string into markup. */
+    private static final String POLICY = "default-src 'none'; style-src 'self'; img-src 'self'; connect-src 'self';"
+            + " script-src 'self' 'sha256-LuDz88kfC2p3uvRk5Li3cpmz8kRUpOJees5f8QscF8E=';"
+            + " base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
+            + " require-trusted-types-for 'script'; trusted-types 'none'";
+
+    /** The headers of every response of the HTTP port. */
+    static final List<HttpHeader> SECURITY_HEADERS = List.of(
+            RawHeader.create("Content-Security-Policy", POLICY),
+            RawHeader.create("X-Content-Type-Options", "nosniff"),
+            RawHeader.create("Referrer-Policy", "same-origin"),
+            RawHeader.create("Cache-Control", "no-store"));
+
+    /** Holds only files that exist, so it is bounded. */
+    private final Map<String, HttpResponse> cache = new ConcurrentHashMap<>();
+
+    /** Returns the file that the request asks for, or empty if it asks for something else. */
+    Optional<HttpResponse> find(HttpRequest request) {
+        String path = request.getUri().path();
+        boolean isFile = ALIASES.containsKey(path) || OWN_FILE.matcher(path).matches();
+        return isFile
+                        && request.method().equals(HttpMethods.GET)
+                        && request.entity().isKnownEmpty()
+                ? Optional.ofNullable(
+                        cache.computeIfAbsent(ALIASES.getOrDefault(path, ROOT + path), ConsoleFiles::load))
+                : Optional.empty();
+    }
+
+    private static @Nullable HttpResponse load(String resource) {
+        ContentType type = ContentTypes.parse(TYPES.get(resource.substring(resource.lastIndexOf('.') + 1)));
+        try (InputStream in = ConsoleFiles.class.getResourceAsStream(resource)) {
+            return in == null ? null : HttpResponse.create().withEntity(type, in.readAllBytes());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

@@ -1,0 +1,130 @@
+package io.millrace.broker.listener.http;
+
+import akka.NotUsed;
+import akka.http.javadsl.model.ContentTypes;
+import akka.http.javadsl.model.HttpEntities;
+import akka.http.javadsl.model.HttpResponse;
+import akka.stream.javadsl.Source;
+import akka.util.ByteString;
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.fetch.FetchApi;
+import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.produce.ProduceApi;
+import io.millrace.broker.error.ApiError;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.Record;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+
+/**
+ * The endpoints that produce and fetch a few plain records, for the console and for scripts. JSON is many times larger
+ * than the records, so each response is charged to the response memory until it has been sent.
+ */
+final class RecordEndpoints {
+    private static final int RECORDS_MAX = 500;
+    private static final int FETCH_BYTES_MAX = 256 << 10;
+    /** The estimated memory for converting one record or header to JSON, without its content. */
+    private static final long ELEMENT_BYTES = 600;
+
+    private static final int CHUNK_BYTES = 64 << 10;
+    private static final Duration SEND_TIMEOUT = Duration.ofSeconds(30);
+
+    private record Produced(int partition, List<Long> offsets) {}
+
+    private record Fetched(
+            List<Map<String, Object>> records, long nextOffset, long logStartOffset, long highWatermark) {}
+
+    private RecordEndpoints() {}
+
+    static List<HttpEndpoint> endpoints(Apis apis) {
+        return List.of(
+                HttpEndpoint.post(
+                        "/api/v1/actions/produce",
+                        request -> charged(apis, request, account -> produce(apis.produce(), request, account))),
+                HttpEndpoint.query(
+                        "/api/v1/actions/fetch",
+                        request -> charged(apis, request, account -> fetch(apis.fetch(), request, account))));
+    }
+
+    private static CompletionStage<Object> produce(
+            ProduceApi api, HttpEndpoint.Request http, ResponseMemoryPool.Account account) {
+        ProduceRequest request = ProtoJson.parse(ProduceRequest.getDefaultInstance(), http.body());
+        if (request.hasRecordBatches() || request.getMode() != ProduceRequest.Mode.ATOMIC) {
+            throw new ApiError.InvalidRequest("body", "recordBatches and mode are available only in gRPC")
+                    .asException();
+        }
+        return api.produce(request, api.open(http.caller(), account))
+                .thenApply(response -> new Produced(
+                        response.getPartition(),
+                        response.getResultsList().stream()
+                                .map(result -> result.getWritten().getOffset())
+                                .toList()));
+    }
+
+    private static CompletionStage<Object> fetch(
+            FetchApi api, HttpEndpoint.Request http, ResponseMemoryPool.Account account) {
+        FetchRequest.Builder request = ProtoJson.parse(FetchRequest.getDefaultInstance(), http.body()).toBuilder();
+        if (request.getPartitionsCount() > 0 || request.getFormat() != FetchRequest.Format.RECORDS) {
+            throw new ApiError.InvalidRequest("body", "partitions and format are available only in gRPC").asException();
+        }
+        if (request.getMaxBytes() <= 0 || request.getMaxBytes() > FETCH_BYTES_MAX) {
+            request.setMaxBytes(FETCH_BYTES_MAX);
+        }
+        return api.fetchReserved(request.build(), api.open(http.caller(), account))
+                .thenApply(reserved -> {
+                    FetchResponse response = reserved.message();
+                    boolean truncated = response.getRecordsCount() > RECORDS_MAX;
+                    List<Record> records = response.getRecordsList().stream()
+                            .limit(RECORDS_MAX)
+                            .toList();
+                    reserved.onSent().run(); // the next reservation replaces this one
+                    account.newReservation()
+                            .resize(records.stream()
+                                    .mapToLong(record -> 4L * record.getSerializedSize()
+                                            + ELEMENT_BYTES * (1 + record.getHeadersCount()))
+                                    .sum());
+                    return new Fetched(
+                            records.stream().map(ProtoJson::fields).toList(),
+                            truncated ? response.getRecords(RECORDS_MAX).getOffset() : response.getNextOffset(),
+                            response.getLogStartOffset(),
+                            response.getHighWatermark());
+                });
+    }
+
+    private static CompletionStage<HttpResponse> charged(
+            Apis apis,
+            HttpEndpoint.Request request,
+            Function<ResponseMemoryPool.Account, CompletionStage<Object>> operation) {
+        ResponseMemoryPool.Account account =
+                apis.responseMemory().open(request.caller().connection().key());
+        return CompletableFuture.completedFuture(account)
+                .thenCompose(operation)
+                .thenApply(content -> stream(Json.bytes(content), account::close))
+                .whenComplete((response, thrown) -> {
+                    if (thrown != null) {
+                        account.close();
+                    }
+                });
+    }
+
+    private static HttpResponse stream(byte[] json, Runnable onEnd) {
+        // The stream never runs if the client has disconnected, so the future has its own timeout.
+        var ended =
+                new CompletableFuture<Boolean>().completeOnTimeout(false, SEND_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+        var unused = ended.thenRun(onEnd);
+        Source<ByteString, NotUsed> chunks = Source.range(0, json.length - 1, CHUNK_BYTES)
+                .map(start -> ByteString.fromArray(json, start, Math.min(CHUNK_BYTES, json.length - start)))
+                .completionTimeout(SEND_TIMEOUT)
+                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> ended.complete(true)));
+        return HttpResponse.create()
+                .withEntity(HttpEntities.create(ContentTypes.APPLICATION_JSON, json.length, chunks));
+    }
+}

@@ -1,0 +1,100 @@
+package io.millrace.broker.observability.metrics;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.SupervisorStrategy;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.AskPattern;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.receptionist.Receptionist;
+import akka.actor.typed.receptionist.ServiceKey;
+import io.millrace.broker.coordinator.group.GroupLagCache;
+import io.millrace.broker.observability.health.HealthReport;
+import io.millrace.broker.observability.health.HealthService;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The exchange of health, traffic and consumer lag between brokers, so that any broker can show the whole cluster.
+ * Nothing is sent until a caller asks. Thread-safe.
+ */
+public final class StatusExchange {
+    private static final ServiceKey<StatusRequest> KEY = ServiceKey.create(StatusRequest.class, "millrace-status");
+    private static final Duration TIMEOUT = Duration.ofSeconds(1);
+    private static final int LAGS_MAX = 200;
+
+    @SerialName("status.request")
+    record StatusRequest(ActorRef<BrokerStatus> replyTo) implements JacksonSerializable {}
+
+    /**
+     * The status of one broker. The health and the lags are a few seconds old.
+     *
+     * @param lags the 200 largest lags of the consumer groups that the broker coordinates
+     */
+    @SerialName("status.response")
+    public record BrokerStatus(HealthReport health, Traffic traffic, List<GroupLag> lags)
+            implements JacksonSerializable {
+        public BrokerStatus {
+            lags = List.copyOf(lags);
+        }
+    }
+
+    /** The lag of a consumer group in a topic. */
+    public record GroupLag(String group, String topic, long records) {}
+
+    private final ActorSystem<?> system;
+
+    /** Starts the actor that reports this broker's status, as a child of the context's actor. */
+    public StatusExchange(ActorContext<?> context, HealthService health, RequestMeters requests, GroupLagCache lags) {
+        this.system = context.getSystem();
+        Behavior<StatusRequest> reporter = Behaviors.receiveMessage(request -> {
+            request.replyTo().tell(new BrokerStatus(health.last(), requests.traffic(), largest(lags)));
+            return Behaviors.same();
+        });
+        system.receptionist()
+                .tell(Receptionist.register(
+                        KEY,
+                        context.spawn(
+                                Behaviors.supervise(reporter).onFailure(SupervisorStrategy.resume()),
+                                "status-reporter")));
+    }
+
+    private static List<GroupLag> largest(GroupLagCache lags) {
+        return lags.latest().entrySet().stream()
+                .map(lag -> new GroupLag(lag.getKey().group(), lag.getKey().topic(), lag.getValue()))
+                .sorted(Comparator.comparingLong(GroupLag::records).reversed())
+                .limit(LAGS_MAX)
+                .toList();
+    }
+
+    /** Returns the status of each broker that responds within a second, ordered by id. */
+    public CompletionStage<List<BrokerStatus>> collect() {
+        CompletionStage<Receptionist.Listing> listing = AskPattern.ask(
+                system.receptionist(), replyTo -> Receptionist.find(KEY, replyTo), TIMEOUT, system.scheduler());
+        return listing.thenApply(found -> found.getServiceInstances(KEY))
+                .exceptionally(timeout -> Set.of())
+                .thenCompose(reporters -> {
+                    var responses = reporters.stream().map(this::ask).toList();
+                    return CompletableFuture.allOf(responses.toArray(CompletableFuture<?>[]::new))
+                            .thenApply(done -> responses.stream()
+                                    .flatMap(response -> response.join().stream())
+                                    .sorted(Comparator.comparingInt(
+                                            status -> status.health().brokerId()))
+                                    .toList());
+                });
+    }
+
+    private CompletableFuture<Optional<BrokerStatus>> ask(ActorRef<StatusRequest> reporter) {
+        return AskPattern.ask(reporter, StatusRequest::new, TIMEOUT, system.scheduler())
+                .handle((status, timeout) -> Optional.ofNullable(status))
+                .toCompletableFuture();
+    }
+}

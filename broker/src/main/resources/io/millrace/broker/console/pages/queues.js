@@ -1,0 +1,133 @@
+import { useState } from '../lib/hooks.js';
+import { change, get, query, useLoad } from '../api.js';
+import { count, sentence, sum, time } from '../format.js';
+import { excerpt, RecordView } from '../record.js';
+import {
+  Action, badge, Card, CloseButton, Dialog, Empty, Facts, go, html, link, loaded, Page, partitionLink, Settings, Table,
+  Tabs, traceLink,
+} from '../ui.js';
+
+const stateOf = group => group.paused ? 'PAUSED' : 'ACTIVE';
+
+export const Queues = ({ path: [group, tab = 'progress'] }) =>
+  group ? html`<${Queue} group=${group} tab=${tab} />` : html`<${QueueList} />`;
+
+function QueueList() {
+  const list = useLoad(() => get('share-groups'));
+  return html`
+    <${Page} title="Queues"><${Card}>${loaded(list, ({ groups }) => html`
+      <${Table} rows=${groups} search="Search share groups" columns=${[
+        ['Share group', one => one.group, name => link('queues', name)],
+        ['State', stateOf, badge],
+        ['Members', one => one.members],
+      ]} empty="There are no share groups that you can see. Start one with: millrace queue consume TOPIC --group NAME" />`)}
+    <//><//>`;
+}
+
+function Queue({ group, tab }) {
+  const description = useLoad(() => get('share-groups', group));
+  const actions = html`
+    <${Action} label="Delete group" title="Delete share group ${group}" danger
+      run=${() => change('delete-share-group', { group }).then(() => go(['queues']))}>
+      <p>This deletes the group's progress and settings. The group must have no members.</p>
+    <//>`;
+  return html`
+    <${Page} title=${group} parents=${[['Queues', 'queues']]} actions=${description.data && actions}>
+      ${loaded(description, data => {
+        const total = field => count(sum(data.partitions, one => one[field]));
+        const topics = [...new Set(data.partitions.map(one => one.topic))];
+        return html`
+          <${Facts} of=${{
+            'State': badge(stateOf(data)), 'Backlog': total('backlog'), 'In flight': total('leased'),
+            'Retrying': total('delayed'), 'Dead-lettered': total('deadLettered'),
+          }} />
+          <${Tabs} base=${['queues', group]} names=${['progress', 'in-flight', 'dead-letters', 'settings']} current=${tab} />
+          ${tab === 'progress' && html`<${Progress} ...${data} />`}
+          ${tab === 'in-flight' && html`<${InFlight} group=${group} />`}
+          ${tab === 'dead-letters' && (topics.length
+            ? topics.map(topic => html`<${DeadLetters} key=${topic} group=${group} topic=${topic} />`)
+            : html`<${Empty}>The group has not read a topic yet.<//>`)}
+          ${tab === 'settings' && html`
+            <${Settings} of=${data.settings}
+              save=${(settings, reset) => change('alter-share-group', { group, settings, reset })} />`}`;
+      })}
+    <//>`;
+}
+
+const Progress = ({ members, partitions }) => html`
+  <${Card} title="Members">
+    <${Table} rows=${members} empty="No consumer is connected." columns=${[
+      ['Member', one => one.memberId],
+      ['Client', one => one.clientId],
+      ['Topics', one => one.topics],
+      ['In flight', one => one.leased, count],
+    ]} />
+  <//>
+  <${Card} title="Partitions">
+    <${Table} rows=${partitions} empty="The group has not read a topic yet." columns=${[
+      ['Partition', one => `${one.topic}-${one.partition}`, (_, one) => partitionLink(one)],
+      ['Start offset', one => one.startOffset],
+      ['Backlog', one => one.backlog, count],
+      ['In flight', one => one.leased, count],
+      ['Retrying', one => one.delayed, count],
+      ['Dead-lettered', one => one.deadLettered, count],
+      ['Lost', one => one.lost, count],
+    ]} />
+  <//>`;
+
+function InFlight({ group }) {
+  const list = useLoad(() => get('share-groups', group, 'messages'), [], 2000);
+  return html`
+    <${Card} title="Leased, retrying and blocked messages">${loaded(list, ({ messages, truncated }) => html`
+      ${truncated && html`<p class="muted">The first ${messages.length} messages.</p>`}
+      <${Table} rows=${messages} empty="No message is in flight or waits for a retry." columns=${[
+        ['Message', one => `${one.topic}-${one.partition} ${one.offset}`, (_, one) => traceLink(one)],
+        ['State', one => one.state, badge],
+        ['Deliveries', one => one.deliveryCount],
+        ['Details', one => sentence(one.summary)],
+      ]} />`)}
+    <//>`;
+}
+
+function DeadLetters({ group, topic }) {
+  const [pageToken, setPageToken] = useState('');
+  const [selected, select] = useState();
+  const list = useLoad(() => query('list-dead-letters', { group, topic, limit: 50, pageToken }), [pageToken], 5000);
+  const actions = html`
+    <${Action} label="Redrive all" run=${() => change('redrive-dead-letters', { group, topic })}>
+      <p>This delivers all dead letters from ${topic} again, to ${group} only.</p>
+    <//>
+    <${Action} label="Purge all" danger run=${() => change('purge-dead-letters', { group, topic })}>
+      <p>This discards the dead letters of ${group} from ${topic}. They can then no longer be redriven.</p>
+    <//>`;
+  return html`
+    <${Card} title="Dead letters from ${topic}" actions=${actions}>
+      ${loaded(list, ({ deadLetters, nextPageToken }) => html`
+        <${Table} rows=${deadLetters} id=${one => one.record.offset} empty="No dead letters." columns=${[
+          ['Time', one => time(one.record.timestampMillis)],
+          ['Original', one => `${one.originalPartition} ${one.originalOffset}`,
+            (_, one) => traceLink({ topic, partition: one.originalPartition, offset: one.originalOffset })],
+          ['Key', one => one.record.key, excerpt],
+          ['Retries', one => one.retryCount],
+          ['Reason', one => one.failureReason],
+          ['', one => html`<button onClick=${() => select(one)}>View</button>`],
+        ]} />
+        ${(pageToken || nextPageToken) && html`
+          <div class="row end">
+            <button disabled=${!pageToken} onClick=${() => setPageToken('')}>First</button>
+            <button disabled=${!nextPageToken} onClick=${() => setPageToken(nextPageToken)}>Next</button>
+          </div>`}`)}
+      ${selected && html`
+        <${DeadLetter} topic=${topic} partition=${selected.partition} offset=${selected.record.offset}
+          onClose=${() => select()} />`}
+    <//>`;
+}
+
+function DeadLetter({ onClose, topic, partition, offset }) {
+  const letter = useLoad(() => query('get-dead-letter', { topic, partition, offset }), [], 0);
+  return html`
+    <${Dialog} title="Dead letter ${partition}:${offset}" onClose=${onClose}>
+      ${loaded(letter, ({ record }) => html`<${RecordView} record=${record} />`)}
+      <div class="row end"><${CloseButton}>Close<//></div>
+    <//>`;
+}

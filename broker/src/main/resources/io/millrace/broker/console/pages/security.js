@@ -1,0 +1,74 @@
+import { change, get, useLoad } from '../api.js';
+import { words } from '../format.js';
+import { Action, badge, Card, Check, Empty, Field, html, loaded, Page, Table } from '../ui.js';
+
+const options = constants => Object.fromEntries(constants.split(' ').map(constant => [constant, words(constant)]));
+const OPERATIONS = options('READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE ALL');
+
+const Password = () =>
+  html`<${Field} label="Password" name="password" type="password" autocomplete="new-password" required />`;
+
+export const Security = ({ identity }) => html`
+  <${Page} title="Users and ACLs">
+    ${identity.mechanism !== 'none' ? html`<${Users} /><${Acls} />` : html`
+      <${Card}><${Empty}>Security is off, so there are no users. To try it, run: millrace quickstart --secure<//><//>`}
+  <//>`;
+
+function Users() {
+  const list = useLoad(() => get('users'));
+  const create = html`
+    <${Action} label="Create user" primary
+      run=${values => change('create-user', { ...values, superUser: Boolean(values.superUser) })}>
+      <${Field} label="Name" name="name" required />
+      <${Password} />
+      <${Check} label="Super user, to whom no ACL applies" name="superUser" />
+    <//>`;
+  return html`
+    <${Card} title="Users" actions=${create}>${loaded(list, ({ users }) => html`
+      <${Table} rows=${users} id=${user => user.name} search="Search users" empty="No user has a password." columns=${[
+        ['Name', user => user.name],
+        ['Role', user => user.superUser ? 'SUPER_USER' : 'USER', badge],
+        ['Mechanisms', user => user.mechanisms],
+        ['', ({ name }) => html`
+          <${Action} label="Set password" title="Set the password of ${name}"
+            run=${({ password }) => change('alter-user', { name, password })}>
+            <p>This ends the sessions that use the old password.</p>
+            <${Password} />
+          <//>
+          <${Action} label="Delete" title="Delete user ${name}" danger run=${() => change('delete-user', { name })}>
+            <p>Clients that use this user's password lose access at once.</p>
+          <//>`],
+      ]} />`)}
+    <//>`;
+}
+
+const resourceOf = acl =>
+  `${words(acl.resourceType)} ${acl.patternType === 'PREFIXED' ? 'prefix ' : ''}${acl.resourceName}`;
+
+function Acls() {
+  const list = useLoad(() => get('acls'));
+  const create = html`
+    <${Action} label="Create ACL" primary run=${acl => change('create-acls', { acls: [acl] })}>
+      <${Field} label="Principal" name="principal" initial="User:" required />
+      <${Field} label="Permission" name="permission" options=${options('ALLOW DENY')} />
+      <${Field} label="Operation" name="operation" options=${OPERATIONS} />
+      <${Field} label="Resource type" name="resourceType" options=${options('TOPIC GROUP TRANSACTIONAL_ID CLUSTER')} />
+      <${Field} label="Resource name" name="resourceName" hint="* matches all names. Leave it empty for the cluster." />
+      <${Field} label="Pattern" name="patternType" options=${options('LITERAL PREFIXED')} />
+      <${Field} label="Client IP address" name="host" placeholder="Any" />
+    <//>`;
+  return html`
+    <${Card} title="ACLs" actions=${create}>${loaded(list, ({ acls }) => html`
+      <${Table} rows=${acls} id=${JSON.stringify} search="Search ACLs" columns=${[
+        ['Principal', acl => acl.principal],
+        ['Permission', acl => acl.permission, badge],
+        ['Operation', acl => words(acl.operation)],
+        ['Resource', resourceOf],
+        ['Host', acl => acl.host],
+        ['', acl => html`
+          <${Action} label="Delete" title="Delete ACL" danger run=${() => change('delete-acls', { acls: [acl] })}>
+            <p>${acl.principal} · ${words(acl.permission)} · ${words(acl.operation)} · ${resourceOf(acl)}</p>
+          <//>`],
+      ]} empty="There are no ACLs, so only super users have access." />`)}
+    <//>`;
+}

@@ -1,0 +1,126 @@
+import { useState } from '../lib/hooks.js';
+import { change, get, query, useLoad } from '../api.js';
+import { bytes, count, duration, parsePairs, plural, sum, time } from '../format.js';
+import {
+  Action, badge, Card, Check, Facts, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs, Warnings,
+} from '../ui.js';
+import { Messages, Produce } from './messages.js';
+import { Partition } from './partition.js';
+import { isInternal } from './topology.js';
+
+export function Topics({ path: [name, tab = 'messages', partition], parameters, status }) {
+  if (partition) return html`<${Partition} topic=${name} partition=${partition} />`;
+  return name ? html`<${Topic} ...${{ name, tab, parameters }} />` : html`<${TopicList} status=${status} />`;
+}
+
+function TopicList({ status }) {
+  const list = useLoad(() => get('topics'));
+  const [internal, setInternal] = useState(false);
+  const down = new Set(status.data?.brokers.filter(broker => !broker.alive).map(broker => broker.id));
+  function stateOf({ partitions }) {
+    if (partitions.some(one => one.leader === null)) return 'NO_LEADER';
+    return partitions.some(one => one.replicas.some(broker => down.has(broker))) ? 'UNDER_REPLICATED' : 'ACTIVE';
+  }
+  const create = ({ name, partitions, replicas, settings }) => change('create-topic', {
+    name, partitions: +partitions, replicationFactor: +replicas, settings: Object.fromEntries(parsePairs(settings)),
+  }).then(() => go(['topics', name]));
+  const actions = html`
+    <${Action} label="Create topic" primary run=${create}>
+      <${Field} label="Name" name="name" required />
+      <${Field} label="Partitions" name="partitions" type="number" min="1" initial="3" required />
+      <${Field} label="Replication factor" name="replicas" type="number" min="1" placeholder="The cluster's default" />
+      <${Field} label="Settings" name="settings" rows="3" placeholder="retention.ms=86400000" hint="One per line." />
+    <//>`;
+  return html`
+    <${Page} title="Topics" actions=${actions}><${Card}>${loaded(list, ({ topics }) => html`
+      <${Table} rows=${topics.filter(topic => internal || !isInternal(topic))} search="Search topics"
+        tools=${html`<${Check} label="Internal topics" onChange=${event => setInternal(event.target.checked)} />`}
+        empty="There are no topics that you can see. Create one to start." columns=${[
+          ['Name', topic => topic.name, name => link('topics', name)],
+          ['State', stateOf, badge],
+          ['Partitions', topic => topic.partitions.length, count],
+          ['Replicas', topic => topic.replicationFactor],
+          ['Cleanup', topic => topic.settings['cleanup.policy'] ?? 'delete'],
+          ['Retention', topic => topic.settings['retention.ms'] ?? 'default', ms => ms >= 0 ? duration(+ms) : ms],
+        ]} />`)}
+    <//><//>`;
+}
+
+function Topic({ name, tab, parameters }) {
+  const description = useLoad(() => query('describe-topic', { name }), [], 5000);
+  async function remove({ confirmation }) {
+    if (confirmation !== name) throw new Error(`Type "${name}" to delete the topic.`);
+    await change('delete-topic', { name });
+    go(['topics']);
+  }
+  const actions = html`
+    <${Produce} topic=${name} />
+    <${Action} label="Delete topic" title="Delete topic ${name}" danger run=${remove}>
+      <p>This deletes all records of the topic. It cannot be undone.</p>
+      <${Field} label="Type the topic's name to confirm" name="confirmation" required />
+    <//>`;
+  return html`
+    <${Page} title=${name} parents=${[['Topics', 'topics']]} actions=${description.data && actions}>
+      ${loaded(description, ({ topic, partitions }) => html`
+        <${Warnings} of=${topic.warnings} />
+        <${Facts} of=${{
+          'Partitions': count(partitions.length),
+          'Replication factor': topic.replicationFactor,
+          'Retained offsets': count(sum(partitions, one => one.highWatermark - one.logStartOffset)),
+          'Size of one copy': bytes(sum(partitions, one => one.sizeBytes)),
+        }} />
+        <${Tabs} base=${['topics', name]} names=${['messages', 'partitions', 'scheduled', 'settings']} current=${tab} />
+        ${tab === 'messages' && html`
+          <${Messages} key=${JSON.stringify(parameters)} topic=${name} partitionCount=${partitions.length}
+            parameters=${parameters} />`}
+        ${tab === 'partitions' && html`<${Partitions} topic=${topic} states=${partitions} />`}
+        ${tab === 'scheduled' && html`<${Scheduled} topic=${name} />`}
+        ${tab === 'settings' && html`
+          <${Settings} of=${topic.settings}
+            save=${(settings, resetSettings) => change('alter-topic', { name, settings, resetSettings })} />`}`)}
+    <//>`;
+}
+
+function Partitions({ topic: { name, partitions }, states }) {
+  const add = html`
+    <${Action} label="Add partitions" run=${values => change('alter-topic', { name, partitions: +values.total })}>
+      <p>Keys may then map to other partitions. Partitions cannot be removed.</p>
+      <${Field} label="New total" name="total" type="number" min=${partitions.length + 1} required />
+    <//>`;
+  return html`
+    <${Card} title="Partitions" actions=${add}>
+      <${Table} rows=${partitions.map((one, i) => ({ ...one, ...states[i], topic: name }))} columns=${[
+        ['Partition', one => `${one.partition}`, (_, one) => partitionLink(one)],
+        ['Leader', one => one.leader, leader => leader ?? badge('NO_LEADER')],
+        ['Replicas', one => one.replicas],
+        ['In sync', one => one.inSyncReplicas],
+        ['Start offset', one => one.logStartOffset],
+        ['High watermark', one => one.highWatermark],
+        ['Size', one => one.sizeBytes, bytes],
+      ]} />
+    <//>`;
+}
+
+function Scheduled({ topic }) {
+  const list = useLoad(() => get('topics', topic, 'scheduled'));
+  return html`
+    <${Card} title="Scheduled messages">${loaded(list, ({ messages, total }) => html`
+      ${total > messages.length && html`<p class="muted">The first ${messages.length} of ${plural(total, 'message')}.</p>`}
+      <${Table} rows=${messages} id=${one => one.id} empty="No delayed or half messages wait for this topic." columns=${[
+        ['Id', one => one.id],
+        ['State', one => one.state, badge],
+        ['Due', one => time(one.deliverAtMillis)],
+        ['Partition', one => one.partition],
+        ['Size', one => one.sizeBytes, bytes],
+        ['', ({ id }) => html`
+          <${Action} label="Cancel message" title="Cancel message ${id}" danger run=${() => cancel(id)}>
+            <p>The message will not be delivered, unless its delivery has already started.</p>
+          <//>`],
+      ]} />`)}
+    <//>`;
+}
+
+async function cancel(id) {
+  const { state } = await change('cancel-scheduled', { id });
+  if (state !== 'SCHEDULED_STATE_CANCELLED') throw new Error('It is too late to cancel this message.');
+}

@@ -1,0 +1,314 @@
+// Tests the web console in headless Chromium against a running secure quickstart with three brokers. Run it with
+// .ci/console. The tests run in order and build on each other. The last one kills broker 1.
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { after, afterEach, before, test } from 'node:test';
+import { chromium } from 'playwright-core';
+
+const DIR = process.env.QUICKSTART_DIR;
+const read = file => readFileSync(`${DIR}/${file}`, 'utf8').trim();
+const address = (broker, section) =>
+  `localhost:${read(`broker-${broker}/broker.conf`).match(new RegExp(`${section} {.* port = (\\d+)`))[1]}`;
+
+const RUN = Date.now().toString(36);
+const TOPIC = `console-${RUN}`;
+const USER = `reader-${RUN}`;
+const PAYLOAD = '<script>alert(1)</script><img src=x onerror=alert(1)>';
+const GROUP = `<script>alert('${RUN}')</script>`;
+const QUEUE = `${GROUP}?#%`;
+const base64 = text => Buffer.from(text).toString('base64');
+
+const grpcurl = method => [
+  '-cacert', `${DIR}/security/ca.pem`, '-cert', `${DIR}/security/client-admin/cert.pem`,
+  '-key', `${DIR}/security/client-admin/key.pem`, '-d', '@', address(2, 'client'), `millrace.v1.${method}`,
+];
+const grpc = (method, request) => JSON.parse(execFileSync('grpcurl', grpcurl(method), { input: JSON.stringify(request) }));
+const produce = (partition, values, transaction) => grpc('MessageService/Produce', {
+  topic: TOPIC, partition, transaction, records: { records: values.map(value => ({ value: base64(value) })) },
+});
+
+let browser, page;
+const violations = [];
+
+async function newPage() {
+  const created = await browser.newPage({ ignoreHTTPSErrors: true });
+  created.setDefaultTimeout(Number(process.env.WAIT_SECONDS ?? 90) * 1000);
+  created.on('dialog', dialog => violations.push('a payload ran') && dialog.dismiss());
+  created.on('pageerror', error => violations.push(error.stack));
+  // This includes everything that the content security policy blocks.
+  created.on('console', message => {
+    const isHttpError = message.text().startsWith('Failed to load resource');
+    if (message.type() === 'error' && !isHttpError) violations.push(message.text());
+  });
+  return created;
+}
+
+const open = (path, broker = 2) => page.goto(`https://${address(broker, 'http')}/#/${path}`);
+const see = (text, within = page) => within.getByText(text).filter({ visible: true }).first().waitFor();
+const click = (name, within = page) => within.getByRole('button', { name, exact: true }).click();
+const follow = name => page.getByRole('link', { name, exact: true }).first().click();
+const row = text => page.getByRole('row').filter({ hasText: text });
+const region = name => page.getByRole('region', { name, exact: true });
+const dialog = () => page.getByRole('dialog');
+const gone = locator => locator.first().waitFor({ state: 'detached' });
+const column = index => page.locator(`tbody td:nth-child(${index})`).allTextContents();
+
+async function fill(fields, within = page) {
+  for (const [label, value] of Object.entries(fields)) {
+    const control = within.getByLabel(label, { exact: true });
+    await (await control.evaluate(node => node.tagName) === 'SELECT' ? control.selectOption(value) : control.fill(value));
+  }
+}
+
+/** Opens the dialog of an action, fills it in and confirms it. */
+async function attempt(label, fields = {}, within = page) {
+  await click(label, within);
+  await fill(fields, dialog());
+  await click(label, dialog());
+}
+
+const perform = (...parameters) => attempt(...parameters).then(() => gone(dialog()));
+const search = fields => fill(fields).then(() => click('Search'));
+const logIn = (User, Password) => fill({ User, Password }).then(() => page.keyboard.press('Enter'));
+const logInAsAdmin = () => logIn('admin', read('security/admin.password')).then(() => see('User:admin'));
+
+/** Runs the steps in another browser profile. */
+async function on(other, steps) {
+  const own = page;
+  page = other;
+  await steps().finally(() => { page = own; });
+}
+
+before(async () => {
+  browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-quic', '--disable-gpu'] });
+  page = await newPage();
+});
+
+afterEach(async context => {
+  if (context.passed === false) console.log(page.url(), (await page.innerText('body')).slice(0, 1500));
+  await page.keyboard.press('Escape');
+  assert.equal(await page.locator('#app script, main img').count(), 0);
+  assert.deepEqual(violations.splice(0), []);
+});
+
+after(() => browser.close());
+
+test('login rejects a wrong password and keeps the deep link', async () => {
+  const response = await open('topics');
+  assert.match(response.headers()['content-security-policy'], /default-src 'none'.*frame-ancestors 'none'/);
+  await logIn('admin', 'wrong-password');
+  await see('Not authenticated');
+  await logInAsAdmin();
+  await see('quickstart');
+});
+
+test('the cookie is protected, and is not enough for a request', async () => {
+  const [{ httpOnly, secure, sameSite }] = await page.context().cookies();
+  assert.deepEqual([httpOnly, secure, sameSite], [true, true, 'Strict']);
+  const token = await page.evaluate(() => localStorage['millrace.csrf-token']);
+  const url = `https://${address(2, 'http')}/api/v1/actions/delete-topic`;
+  const status = async headers => (await page.request.post(url, { data: { name: 'missing' }, headers })).status();
+  assert.equal(await status({}), 401);
+  assert.equal(await status({ 'X-CSRF-Token': token, 'Origin': 'https://evil.example' }), 403);
+  assert.equal(await status({ 'X-CSRF-Token': token }), 404);
+});
+
+test('a topic can be created, configured and found with the keyboard', async () => {
+  await perform('Create topic', { 'Name': TOPIC, 'Replication factor': '3' });
+  await see('No messages found.');
+  await follow('Settings');
+  await perform('Edit settings', { Settings: 'retention.ms=7200000' });
+  await see('7200000');
+  await follow('Topics');
+  await see('2 h', row(TOPIC));
+  await page.keyboard.type(`/${RUN}`);
+  await gone(row('quickstart'));
+  await row(TOPIC).getByRole('link').press('Enter');
+});
+
+test('markup in a key, value and header is shown as text', async () => {
+  const Value = `{"id":9007199254740993,"note":"${PAYLOAD}"}`;
+  await perform('Produce', { Key: PAYLOAD, Value, Headers: `${GROUP}=${PAYLOAD}`, Partition: '0' });
+  await click('View', row(PAYLOAD));
+  await see(PAYLOAD, region('Key'));
+  await see(`"id": 9007199254740993, "note": "${PAYLOAD}"`, region('Value'));
+  await see(PAYLOAD, row(GROUP));
+  await click('Hex', region('Value'));
+  await see('7b 22 69 64');
+  await click('Text', region('Value'));
+  await see(Value, region('Value'));
+});
+
+test('a queue shows its leases and redrives its dead letters', async context => {
+  grpc('QueueService/AlterShareGroup', { group: QUEUE, settings: { 'lease.ms': '600000' } });
+  const consumer = spawn('grpcurl', grpcurl('QueueService/Receive'));
+  context.after(() => consumer.kill());
+  const send = request => consumer.stdin.write(JSON.stringify(request));
+  const settle = how => send({ settlements: [{ topic: TOPIC, offsets: [0], ...how }] });
+  send({ subscribe: { group: QUEUE, topics: [TOPIC], clientId: 'worker-7' }, credits: 2 });
+  await follow('Queues');
+  await follow(QUEUE);
+  await follow('In flight');
+  await see('worker-7', row('Leased'));
+  settle({ action: 'REJECT', reason: PAYLOAD });
+  await follow('Dead letters');
+  await click('View', row(PAYLOAD));
+  await see('dlq.failure.reason');
+  await click('Close');
+  await follow(`${TOPIC}-0 @ 0`);
+  await see(`${TOPIC}.dlq`, row(QUEUE));
+  await page.goBack();
+  await perform('Redrive all');
+  await follow('In flight');
+  await see('worker-7', row('Leased'));
+  settle({ action: 'RELEASE', delayMillis: 600_000 });
+  await see('Retrying', page.getByRole('table'));
+});
+
+test('the message browser pages, seeks, filters and tails', async () => {
+  produce(1, Array.from({ length: 120 }, (_, n) => `{"n":${n}}`));
+  await open(`topics/${TOPIC}`);
+  await see('{"n":119}');
+  await click('Older');
+  await see('{"n":69}');
+  assert.deepEqual(await column(3), Array.from({ length: 50 }, (_, i) => `${69 - i}`));
+  await search({ Start: 'Offset', Offset: '117', Partition: '1' });
+  await see(/^3 messages/);
+  await search({ 'Start': 'Time', 'Time': '2020-01-01T00:00:01', 'Partition': '', 'CEL filter': 'json.n % 100 == 7' });
+  await page.reload();
+  await see(/^2 messages/);
+  assert.deepEqual(await column(3), ['7', '107']);
+  await search({ 'CEL filter': 'json.n ==' });
+  await see('Invalid request');
+  await search({ 'Start': 'Live tail', 'CEL filter': '' });
+  await see('Waiting for new messages');
+  produce(2, ['just now']);
+  await see('just now');
+});
+
+test('a group shows its lag, and resets offsets only after a preview', async () => {
+  const committed = () => grpc('GroupService/FetchOffsets', { group: GROUP }).offsets.find(one => one.partition === 1).offset;
+  grpc('GroupService/CommitOffsets', { group: GROUP, offsets: [{ topic: TOPIC, partition: 1, offset: 23 }] });
+  await follow('Consumer groups');
+  await see(/^97$/, row(GROUP));
+  await follow(GROUP);
+  await click('Reset offsets');
+  await fill({ 'Reset to': 'Latest' });
+  await click('Preview');
+  await see('Skips 97');
+  assert.equal(committed(), '23');
+  await click('Reset offsets', dialog());
+  await gone(dialog());
+  assert.equal(committed(), '120');
+});
+
+test('a message is traced by its key, and its partition shows the Raft state', async () => {
+  await follow('Trace a message');
+  await fill({ 'Topic': TOPIC, 'Find by': 'Key', 'Partition': '0', 'Key': PAYLOAD });
+  await click('Trace');
+  await see('Stored', region('Replicas'));
+  await see(/^Passed$/, row(GROUP));
+  await follow(`${TOPIC}-0`);
+  await see(/^Leader$/, region('Raft state'));
+  await see('Follower', region('Raft state'));
+  await follow(TOPIC);
+  await see(/^120$/, row(`${TOPIC}-1`));
+});
+
+test('a scheduled message can be cancelled', async () => {
+  grpc('SchedulerService/ScheduleMessages', { topic: TOPIC, messages: [{ record: {}, delayMillis: 3_600_000 }] });
+  await open(`topics/${TOPIC}/scheduled`);
+  await perform('Cancel message');
+  await see('No delayed or half messages');
+});
+
+test('a route can be created, paused and deleted', async () => {
+  await follow('Routes');
+  await perform('Create route', { 'Name': TOPIC, 'Source topic': TOPIC, 'Target topic': 'quickstart' });
+  await perform('Pause', {}, row(TOPIC));
+  await see(/^Paused$/, row(TOPIC));
+  await perform('Delete', {}, row(TOPIC));
+  await gone(row(TOPIC));
+});
+
+test('an open transaction can be aborted', async () => {
+  const { transaction } = grpc('TransactionService/BeginTransaction', { transactionalId: TOPIC, timeoutMillis: 600_000 });
+  produce(2, ['uncommitted'], transaction);
+  await follow('Transactions');
+  await perform('Abort', {}, row(TOPIC));
+  await see('Complete abort', row(TOPIC));
+});
+
+test('a user has only the rights of its ACLs, and loses its session with its account', async () => {
+  await follow('Users and ACLs');
+  await perform('Create user', { Name: USER, Password: 'a-long-pässword' });
+  await perform('Create ACL', { 'Principal': `User:${USER}`, 'Operation': 'Read', 'Resource name': TOPIC });
+  await see(TOPIC, region('ACLs'));
+  const other = await newPage();
+  await on(other, async () => {
+    await open('');
+    await logIn(USER, 'a-long-pässword');
+    await see('Not authorized');
+    await follow('Topics');
+    await see(TOPIC);
+    assert.deepEqual(await column(1), [TOPIC]);
+    await follow(TOPIC);
+    await see('just now');
+    await attempt('Delete topic', { "Type the topic's name to confirm": TOPIC });
+    await see('Not authorized', dialog());
+  });
+  await perform('Delete', {}, row(USER).first());
+  await see('Log in', other);
+  await other.close();
+});
+
+test('operations show their plan first', async () => {
+  await follow('Operations');
+  await click('Rebalance replicas');
+  await click('Preview');
+  await see('Plan:');
+  await click('Close');
+  await click('Drain', row('Broker 3'));
+  await click('Preview');
+  await see('Reassignment refused'); // three replicas need three brokers
+});
+
+test('the overview draws the traffic, and the theme is remembered', async () => {
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await see('3 of 3');
+  await Promise.all([see(/^[1-9]|^0\.\d/, region('Records per second')), produce(2, Array(100).fill('x'))]);
+  await click('Theme');
+  await page.reload();
+  assert.equal(await page.evaluate(() => getComputedStyle(document.body).colorScheme), 'dark');
+});
+
+test('deleting a topic needs its name', async () => {
+  await open(`topics/${TOPIC}.dlq`);
+  await attempt('Delete topic', { "Type the topic's name to confirm": TOPIC });
+  await see('to delete the topic');
+  await click('Close');
+  await perform('Delete topic', { "Type the topic's name to confirm": `${TOPIC}.dlq` });
+  await open(`topics/${TOPIC}.dlq`);
+  await see('Unknown topic');
+});
+
+test('the topology follows the loss of a broker', async () => {
+  const onFirstBroker = await newPage();
+  await on(onFirstBroker, () => open('', 1).then(logInAsAdmin).then(() => see('3 of 3')));
+  await follow('Topology');
+  await see(TOPIC, region('Controller decisions'));
+  await page.getByLabel('Internal topics').check();
+  const led = await region('Broker 1').locator('.leader').first().getAttribute('aria-label');
+
+  process.kill(Number(read('broker-1/broker.pid')), 'SIGKILL');
+
+  await see('Down', region('Broker 1'));
+  await region('Broker 2').or(region('Broker 3')).getByLabel(led, { exact: true }).waitFor();
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await see('Broker down');
+  await onFirstBroker.getByRole('link', { name: 'broker 2' }).waitFor();
+  await click('Log out');
+  await see('Log in');
+  assert.deepEqual(await page.context().cookies(), []);
+});
