@@ -10,9 +10,10 @@ Usage: millrace quickstart [start|status|stop] [OPTION...]
 
 start (the default)  Start brokers on 127.0.0.1, produce a file to a replicated topic and consume it again.
 status               Show the running brokers.
-stop                 Stop the brokers. The data is kept for the next start.
+stop                 Stop the brokers and the demo. The data is kept for the next start.
 
   --brokers N            1 to $BROKERS_MAX; default: as many as the data directory has, or 3. A larger N grows the cluster
+  --demo                 also run 'millrace demo', an order-processing workload, in the background
   --secure               use TLS, authentication and ACLs, with the files in DIR/security. The data then stays secure
   --file FILE            the file to produce; default: Millrace's README.md
   --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data
@@ -42,6 +43,8 @@ config_file() { echo "$(broker_dir "$1")/broker.conf"; }
 pid_file() { echo "$(broker_dir "$1")/broker.pid"; }
 log_file() { echo "$(broker_dir "$1")/broker.log"; }
 console_file() { echo "$(broker_dir "$1")/console.log"; }
+demo_pid_file() { echo "$data_dir/demo.pid"; }
+demo_log_file() { echo "$data_dir/demo.log"; }
 security_dir() { echo "$data_dir/security"; }
 
 # The number of brokers that the data directory was last started with; 0 if it is new.
@@ -113,18 +116,20 @@ command_of() {
   fi
 }
 
-# Prints the pid of a running broker. Checks the command line, because the pid may have been reused.
-running_pid() {
-  local file pid
-  file="$(pid_file "$1")"
+# Prints the pid in a file if its command line contains the other two arguments. The pid may have been reused.
+verified_pid() {
+  local file="$1" pid
   [ -f "$file" ] || return 1
   pid="$(cat "$file")"
   case "$pid" in '' | *[!0-9]*) return 1 ;; esac
   case "$(command_of "$pid")" in
-    *io.millrace.broker.Main*"$(config_file "$1")"*) echo "$pid" ;;
+    *"$2"*"$3"*) echo "$pid" ;;
     *) return 1 ;;
   esac
 }
+
+running_pid() { verified_pid "$(pid_file "$1")" io.millrace.broker.Main "$(config_file "$1")"; }
+demo_pid() { verified_pid "$(demo_pid_file)" "-Dmillrace.quickstart=$data_dir " "MillraceCli demo"; }
 
 running_count() {
   local id count=0
@@ -294,12 +299,18 @@ await_exit() {
 
 # --- The client --------------------------------------------------------------------------------------------------------
 
-# Runs the client against this quickstart. The user's own variables are meant for another cluster.
-cli() (
+# Directs the client to this quickstart. The user's own variables are meant for another cluster.
+export_connection() {
   unset MILLRACE_TLS MILLRACE_TLS_{CA,CERT,KEY} MILLRACE_USER MILLRACE_{PASSWORD,TOKEN}{,_FILE}
   [ -z "$secure" ] || export_credentials MILLRACE
+  MILLRACE_BOOTSTRAP="$(bootstrap)"
+  export MILLRACE_BOOTSTRAP
+}
+
+cli() (
+  export_connection
   cli_command "$1"
-  MILLRACE_BOOTSTRAP="$(bootstrap)" exec "${CLI[@]}" "$@"
+  exec "${CLI[@]}" "$@"
 )
 
 wait_ready() {
@@ -388,6 +399,37 @@ compare() {
   fi
 }
 
+# --- The demo ---------------------------------------------------------------------------------------------------------
+
+# Returns when the demo has created its topics. Each of its requests has a timeout, so it either starts or exits.
+start_demo() (
+  ! demo_pid >/dev/null || return 0
+  export_connection
+  cli_command demo
+  echo "\$ millrace demo &"
+  : >"$(demo_log_file)"
+  # The property only identifies the process.
+  nohup "${CLI[0]}" "-Dmillrace.quickstart=$data_dir" -Xmx256m "${CLI[@]:1}" demo \
+    </dev/null >>"$(demo_log_file)" 2>&1 &
+  echo $! >"$(demo_pid_file)"
+  until grep 'demo is running' "$(demo_log_file)"; do
+    kill -0 $! 2>/dev/null || die "the brokers are running, but the demo failed: $(tail -n 15 "$(demo_log_file)")"
+    sleep 0.2
+  done
+)
+
+# Runs before the brokers stop, so that the demo can leave its groups.
+stop_demo() {
+  local pid waited=0
+  if pid="$(demo_pid)"; then
+    kill -TERM "$pid" 2>/dev/null || true
+    while [ $((waited++)) -lt 50 ] && demo_pid >/dev/null; do sleep 0.2; done
+    if demo_pid >/dev/null; then kill -KILL "$pid" 2>/dev/null || true; fi
+    echo "demo stopped"
+  fi
+  rm -f "$(demo_pid_file)"
+}
+
 # --- Commands ----------------------------------------------------------------------------------------------------------
 
 quickstart_start() {
@@ -424,6 +466,7 @@ quickstart_start() {
     cli topic create "$TOPIC" --partitions 1 --replication-factor "$(replication_factor)" --if-not-exists
   fi
   round_trip_file
+  [ -z "$demo" ] || start_demo
   print_next_steps
 }
 
@@ -482,11 +525,18 @@ Try next:
   $millrace --help
 
 Stop, keeping the data:  $millrace quickstart stop$where
+
+Web console:  http${secure:+s}://localhost:$(http_port 1)/
+EOF
+  [ -z "$secure" ] || cat <<EOF
+  Log in as 'admin', with the password that this prints:  cat $keys/admin.password
+  The browser warns about the certificate, because the quickstart's own CA issued it.
 EOF
 }
 
 quickstart_stop() {
   local id pid running=""
+  stop_demo
   # Stop all brokers at once. Otherwise the last ones would hold useless elections.
   for id in $BROKER_IDS; do
     if pid="$(running_pid "$id")"; then
@@ -520,6 +570,7 @@ quickstart_status() {
       echo "broker $id: not running"
     fi
   done
+  if pid="$(demo_pid)"; then echo "demo: process $pid, log $(demo_log_file)"; fi
   wait_ready --once "${arguments[@]}" && [ "$(running_count)" -eq "$brokers" ]
 }
 
@@ -544,6 +595,7 @@ quickstart() {
   file="$MILLRACE_HOME/README.md"
   ready_timeout=120s
   brokers=""
+  demo=""
   secure=""
   case "${1:-}" in
     start | stop | status)
@@ -557,6 +609,11 @@ quickstart() {
       -h | --help)
         quickstart_usage
         return 0
+        ;;
+      --demo)
+        demo=yes
+        shift
+        continue
         ;;
       --secure)
         secure=yes

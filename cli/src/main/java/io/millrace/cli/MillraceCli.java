@@ -11,6 +11,7 @@ import io.millrace.cli.admin.TopicCommands;
 import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.WaitLeadersCommand;
 import io.millrace.cli.admin.WaitReadyCommand;
+import io.millrace.cli.demo.DemoCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.DeadLetterCommands;
@@ -112,6 +113,7 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(RouteCommands.commandLine(console))
                 .addSubcommand(ClusterCommand.commandLine(console))
                 .addSubcommand(new BenchCommand(console))
+                .addSubcommand(new DemoCommand(console))
                 .addSubcommand(SecurityCommands.commandLine(console))
                 .addSubcommand(UserCommands.commandLine(console))
                 .addSubcommand(AclCommands.commandLine(console))

@@ -650,6 +650,7 @@ class CliTest {
             {"produce", "x", "--header", "=no-key"},
             {"group", "reset-offsets", "readers", "--to", "0", "--topic", "orders:x"},
             {"bench", "x", "--duration", "0"},
+            {"demo", "--rate", "0"},
             {"context"},
             {"context", "use"},
             {"context", "use", "prod", "--none"},

@@ -25,6 +25,7 @@ class QuickstartBootstrapTest {
             case "$*" in
               *'context list') echo "${MILLRACE_BOOTSTRAP:-none}" ;;
               *broker.Main*) touch "$JAVA_HOME/$$.up"; while sleep 1; do :; done ;;
+              *'MillraceCli demo') echo "the demo is running on $MILLRACE_BOOTSTRAP"; while sleep 1; do :; done ;;
               *wait-ready*)
                 for a; do
                   case "$a" in [0-9]*,*,*) until [ -f "$JAVA_HOME/${a##*,}.up" ]; do sleep 0.05; done ;; esac
@@ -132,6 +133,16 @@ class QuickstartBootstrapTest {
         assertThat(home.resolve("data/broker-4/broker.conf"))
                 .content()
                 .contains(" port = 724", "replication-port = 729", "port = 814");
+    }
+
+    @Test
+    void demoStartsOnceAndStopsWithTheBrokers() throws Exception {
+        assertThat(quickstart("data", 701)).contains("Web console:  http://localhost:711/");
+
+        assertThat(shell("bin/millrace quickstart --demo; bin/millrace quickstart --demo"))
+                .containsOnlyOnce("the demo is running on " + FIRST);
+        assertThat(shell("cp data/demo.pid .; bin/millrace quickstart stop")).startsWith("demo stopped");
+        assertThat(shell("cp demo.pid data; bin/millrace quickstart stop")).containsExactly("nothing is running");
     }
 
     @Test

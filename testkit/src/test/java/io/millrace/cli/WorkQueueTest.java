@@ -33,6 +33,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -190,6 +191,28 @@ class WorkQueueTest {
 
         cli("queue delete b");
         assertThat(cli("queue list")).contains("\na ").doesNotContain("\nb ");
+    }
+
+    @Test
+    @Timeout(180)
+    void demoRunsEveryServiceAndCanRunAgain() throws Exception {
+        cli("demo --duration 1ms");
+        FutureTask<String> demo = new FutureTask<>(() -> cli("demo"));
+        Thread thread = new Thread(demo);
+        thread.start();
+        try {
+            assertThat(cli("consume demo-orders-eu --from-beginning -n 1")).contains("\"totalCents\":");
+            // A reminder needs a committed invoice, the consumer group and the scheduler.
+            assertThat(cli("consume demo-reminders --from-beginning -n 1")).contains("payment-due", "order-");
+            assertThat(cli("consume demo-orders.dlq --from-beginning -n 1")).contains("\"shipTo\":null");
+            while (admin.describeGroup("demo-shipping").partitions().stream()
+                    .allMatch(progress -> progress.delayed() == 0)) {
+                assertThat(demo).as("the demo, before its first retry").isNotDone();
+            }
+        } finally {
+            thread.interrupt();
+        }
+        assertThat(demo.get()).isEmpty();
     }
 
     /** Creates a topic and a group with the same name. */
