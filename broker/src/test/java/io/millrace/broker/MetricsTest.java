@@ -14,6 +14,7 @@ import io.millrace.protocol.v1.PartitionCommit;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -133,7 +134,7 @@ class MetricsTest extends SingleBrokerTestBase {
 
     @Test
     @Timeout(60)
-    void dashboardUsesOnlyExistingMetrics() throws Exception {
+    void dashboardAndAlertsUseOnlyExistingMetrics() throws Exception {
         triggerAllMetrics();
         System.gc(); // the GC pause metric appears after the first pause, and is recorded asynchronously
         while (!scrape().containsKey("jvm_gc_pause_seconds")) {
@@ -145,8 +146,9 @@ class MetricsTest extends SingleBrokerTestBase {
                 .collect(Collectors.toSet());
         JsonNode dashboard = new ObjectMapper()
                 .readTree(ROOT.resolve("deploy/grafana/millrace.json").toFile());
-        List<String> expressions = dashboard.findValuesAsText("expr");
+        List<String> expressions = new ArrayList<>(dashboard.findValuesAsText("expr"));
         assertThat(expressions).hasSizeGreaterThan(15);
+        expressions.add(Files.readString(ROOT.resolve("deploy/prometheus/alerts.yml")));
 
         for (String expression : expressions) {
             Matcher name = NAME_IN_EXPRESSION.matcher(expression);

@@ -11,6 +11,7 @@ import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
 import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
 import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
 import io.micrometer.core.instrument.binder.system.UptimeMetrics;
+import io.micrometer.core.instrument.config.MeterFilter;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.millrace.broker.coordinator.route.RouteCoordinator;
@@ -25,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 public final class BrokerMetrics implements AutoCloseable {
     private static final long NANOS_PER_MILLI = 1_000_000;
 
-    private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    private final PrometheusMeterRegistry registry = newRegistry();
     private final JvmGcMetrics gc = new JvmGcMetrics();
     private final TopicMeters topics;
     private final RequestMeters requests;
@@ -52,6 +53,14 @@ public final class BrokerMetrics implements AutoCloseable {
         new ProcessorMetrics().bindTo(registry);
         new UptimeMetrics().bindTo(registry);
         new FileDescriptorMetrics().bindTo(registry);
+    }
+
+    /** Omits the two standard meters whose names break the conventions that {@code promtool check metrics} enforces. */
+    private static PrometheusMeterRegistry newRegistry() {
+        Set<String> omitted = Set.of("system.cpu.count", "process.cpu.time");
+        PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+        registry.config().meterFilter(MeterFilter.deny(id -> omitted.contains(id.getName())));
+        return registry;
     }
 
     public RequestMeters requests() {

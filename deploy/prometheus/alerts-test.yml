@@ -1,0 +1,139 @@
+# Run with: promtool test rules alerts-test.yml
+# Each alert fires only for the unhealthy series, and only after its delay.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="a",job="millrace"}', values: 0x30}
+      - {series: 'up{instance="b",job="millrace"}', values: 1x30}
+      - {series: 'millrace_ready{instance="c"}', values: 0x30}
+    alert_rule_test: [{alertname: MillraceBrokerDown, eval_time: 1m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="MillraceBrokerDown",severity="critical",instance="a",job="millrace"}', value: 1}
+          - {labels: '{alertname="MillraceBrokerDown",severity="critical",instance="c"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_partitions_offline{job="millrace"}', values: 2x30}
+      - {series: 'millrace_partitions_offline{job="healthy"}', values: 0x30}
+    alert_rule_test: [{alertname: MillracePartitionsOffline, eval_time: 0m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MillracePartitionsOffline",severity="critical",job="millrace"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_partitions_under_replicated{job="millrace"}', values: 2x30}
+      - {series: 'millrace_partitions_under_replicated{job="healthy"}', values: 0x30}
+    alert_rule_test: [{alertname: MillracePartitionsUnderReplicated, eval_time: 4m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="MillracePartitionsUnderReplicated",severity="warning",job="millrace"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_metadata_voters_up{job="millrace"}', values: 2x30}
+      - {series: 'millrace_metadata_voters{job="millrace"}', values: 4x30}
+      - {series: 'millrace_metadata_voters_up{instance="a",job="split"}', values: 1x30}
+      - {series: 'millrace_metadata_voters_up{instance="b",job="split"}', values: 2x30}
+      - {series: 'millrace_metadata_voters{instance="a",job="split"}', values: 3x30}
+      - {series: 'millrace_metadata_voters{instance="b",job="split"}', values: 3x30}
+    alert_rule_test: [{alertname: MillraceMetadataQuorumLost, eval_time: 0m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MillraceMetadataQuorumLost",severity="critical",job="millrace"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_problems{problem="FAILED_REPLICA"}', values: 1x30}
+      - {series: 'millrace_problems{problem="BROKER_DOWN"}', values: 1x30}
+      - {series: 'millrace_problems{problem="CLOCK_SKEW"}', values: 0x30}
+    alert_rule_test: [{alertname: MillraceHealthProblem, eval_time: 4m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="MillraceHealthProblem",severity="warning",problem="FAILED_REPLICA"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_disk_free_bytes{instance="a"}', values: 199x30}
+      - {series: 'millrace_disk_free_bytes{instance="b"}', values: 200x30}
+      - {series: 'millrace_disk_reserve_bytes{instance="a"}', values: 100x30}
+      - {series: 'millrace_disk_reserve_bytes{instance="b"}', values: 100x30}
+    alert_rule_test: [{alertname: MillraceDiskAlmostFull, eval_time: 0m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MillraceDiskAlmostFull",severity="critical",instance="a"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_log_fsync_seconds_bucket{instance="a",le="0.1"}', values: 0+95x30}
+      - {series: 'millrace_log_fsync_seconds_bucket{instance="b",le="0.1"}', values: 0+100x30}
+      - {series: 'millrace_log_fsync_seconds_bucket{instance="a",le="0.5"}', values: 0+100x30}
+      - {series: 'millrace_log_fsync_seconds_bucket{instance="b",le="0.5"}', values: 0+100x30}
+      - {series: 'millrace_log_fsync_seconds_bucket{instance="a",le="+Inf"}', values: 0+100x30}
+      - {series: 'millrace_log_fsync_seconds_bucket{instance="b",le="+Inf"}', values: 0+100x30}
+    alert_rule_test: [{alertname: MillraceSlowFsync, eval_time: 9m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="MillraceSlowFsync",severity="warning",instance="a"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_group_lag_records{group="stuck",topic="t"}', values: 20000x30}
+      - {series: 'millrace_group_lag_records{group="recovering",topic="t"}', values: 90000-1000x30}
+      - {series: 'millrace_group_lag_records{group="close",topic="t"}', values: 0+10x30}
+    alert_rule_test: [{alertname: MillraceGroupFallingBehind, eval_time: 14m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="MillraceGroupFallingBehind",severity="warning",group="stuck",topic="t"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_transactions_oldest_age_seconds{instance="a"}', values: 301+60x30}
+      - {series: 'millrace_transactions_oldest_age_seconds{instance="b"}', values: 5x30}
+    alert_rule_test: [{alertname: MillraceTransactionOpenTooLong, eval_time: 1m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="MillraceTransactionOpenTooLong",severity="warning",instance="a"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_share_messages_total{job="millrace",outcome="dead_lettered"}', values: 0 1x30}
+      - {series: 'millrace_share_messages_total{job="healthy",outcome="dead_lettered"}', values: 7x30}
+      - {series: 'millrace_share_messages_total{job="healthy",outcome="retried"}', values: 0+1x30}
+    alert_rule_test: [{alertname: MillraceDeadLetters, eval_time: 0m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MillraceDeadLetters",severity="warning",job="millrace"}', value: 1}
+
+  - interval: 1m
+    input_series:
+      - {series: 'millrace_routes_failing{job="millrace"}', values: 2x30}
+      - {series: 'millrace_routes_failing{job="healthy"}', values: 0x30}
+    alert_rule_test: [{alertname: MillraceRouteFailing, eval_time: 4m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="MillraceRouteFailing",severity="warning",job="millrace"}', value: 1}

@@ -1,0 +1,94 @@
+# Prometheus alert rules for Millrace. List this file under rule_files, and adapt the thresholds to your workload.
+# Use one scrape job per cluster. MillraceBrokerDown expects the job name "millrace".
+groups:
+  - name: millrace
+    rules:
+      - alert: MillraceBrokerDown
+        expr: up{job="millrace"} == 0 or millrace_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.instance }} is down or not ready."
+          description: Check its /ready endpoint and its log. Restart it if it has exited.
+
+      - alert: MillracePartitionsOffline
+        expr: max by (job) (millrace_partitions_offline) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions have no leader."
+          description: Run 'millrace cluster status', and start a majority of each partition's replicas.
+
+      - alert: MillracePartitionsUnderReplicated
+        expr: sum by (job) (millrace_partitions_under_replicated) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions have a replica that is unreachable or behind."
+          description: Find its broker with 'millrace cluster status'. Do not restart other brokers meanwhile.
+
+      - alert: MillraceMetadataQuorumLost
+        expr: max by (job) (millrace_metadata_voters_up / millrace_metadata_voters) <= 0.5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No broker reaches a majority of the metadata voters, so topics cannot be changed."
+          description: Start the voters that are down, or repair the network between them.
+
+      - alert: MillraceHealthProblem
+        expr: max by (job, problem) (millrace_problems{problem!~"BROKER_.*|NO_LEADER|UNDER_REPLICATED"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster reports {{ $labels.problem }}."
+          description: Run 'millrace cluster status', and look up the problem in docs/guides/troubleshooting.md.
+
+      - alert: MillraceDiskAlmostFull
+        expr: millrace_disk_free_bytes < 2 * millrace_disk_reserve_bytes
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.instance }} is close to its disk reserve, at which it rejects writes."
+          description: Enlarge the disk, shorten retention, or delete records with 'millrace topic trim'.
+
+      - alert: MillraceSlowFsync
+        expr: histogram_quantile(0.99, rate(millrace_log_fsync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1% of the fsyncs on {{ $labels.instance }} take over 100 ms."
+          description: Check the disk's load and health. Move replicas away with 'millrace broker drain'.
+
+      - alert: MillraceGroupFallingBehind
+        expr: >
+          max by (job, group, topic)
+          (millrace_group_lag_records > 10000 and deriv(millrace_group_lag_records[10m]) >= 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value }} records behind in {{ $labels.topic }}."
+          description: Check its members with 'millrace group describe'. Restart or add consumers.
+
+      - alert: MillraceTransactionOpenTooLong
+        expr: millrace_transactions_oldest_age_seconds > 300
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction on {{ $labels.instance }} has blocked committed reads for over 5 minutes."
+          description: Find it with 'millrace transaction list --open'. End it with 'millrace transaction abort'.
+
+      - alert: MillraceDeadLetters
+        expr: sum by (job) (increase(millrace_share_messages_total{outcome="dead_lettered"}[15m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share groups have written dead letters in the last 15 minutes."
+          description: Read the reasons with 'millrace dlq list', fix the cause, and run 'millrace dlq redrive'.
+
+      - alert: MillraceRouteFailing
+        expr: max by (job) (millrace_routes_failing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} routes have failed or are retrying."
+          description: Find them with 'millrace route list', and read the error with 'millrace route describe'.
