@@ -79,6 +79,8 @@
     <!-- JaCoCo adds its agent to this property. -->
     <argLine/>
     <test.heap>1g</test.heap>
+    <!-- More options for the test JVMs. .ci/run sets those that depend on the machine. -->
+    <test.options/>
     <test.processes>1</test.processes>
     <!-- Most tests are too short to gain from C2. With C1 alone, the default code cache of 48 MiB is too small. -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
@@ -709,7 +711,7 @@
         <version>3.5.6</version>
         <configuration>
           <!-- With parallelism 1, the default on two cores, every CompletableFuture.*Async call starts a thread. -->
-          <argLine>@{argLine} -Xmx${test.heap} -XX:+UseParallelGC ${test.compiler} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}/tmp"</argLine>
+          <argLine>@{argLine} -Xmx${test.heap} -XX:+UseParallelGC ${test.compiler} ${test.options} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}/tmp"</argLine>
           <excludedGroups>${test.excludedTags}</excludedGroups>
           <systemPropertyVariables>
             <sim.seeds>${sim.seeds}</sim.seeds>

@@ -14,8 +14,6 @@
   <description>The broker process: client API, consumer groups, HTTP management.</description>
 
   <properties>
-    <!-- Keep C2 enabled: the group simulation takes 12 s with it and 34 s without. -->
-    <test.compiler/>
     <!-- Broker tests mostly wait. They run in two processes, because a class shares its broker in static fields. -->
     <test.processes>2</test.processes>
   </properties>
