@@ -39,6 +39,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -79,6 +80,8 @@ class AuthorizationTest {
             entry("CommitOffsets", COMMIT),
             entry("Receive", "{'subscribe':{'group':'$G','topics':['$T']}}"),
             entry("DescribeShareGroup", "{'group':'$G'}"),
+            entry("ListShareMessages", "{'group':'$G'}"),
+            entry("TraceMessage", "{'topic':'$T','partition':0,'offset':0}"),
             entry("AlterShareGroup", "{'group':'$G','settings':{'ordering':'key'}}"),
             entry("DeleteShareGroup", "{'group':'$G'}"),
             entry("ListDeadLetters", "{'group':'$G','topic':'$T'}"),
@@ -287,7 +290,7 @@ class AuthorizationTest {
             prepare("CreateUser", fill(body("CreateUser")));
         } else if (rpc.contains("DeadLetter")) {
             prepare("Receive", fill(body("Receive")));
-        } else if (rpc.contains("ShareGroup")) {
+        } else if (rpc.contains("Share")) {
             prepare("AlterShareGroup", fill(body("AlterShareGroup")));
         } else if (row.requires().contains("group")) {
             prepare("CommitOffsets", fill(COMMIT));
@@ -312,6 +315,34 @@ class AuthorizationTest {
 
     private String inTransaction(String body) {
         return fill(IN_TRANSACTION + body.substring(1));
+    }
+
+    @Test
+    @Timeout(60)
+    void traceShowsOnlyTheGroupsAndDeadLettersThatTheCallerMaySee() throws Exception {
+        topic = "traced";
+        prepare("CreateTopic", fill(body("CreateTopic")));
+        prepare("Produce", fill(PRODUCE));
+        prepare("CommitOffsets", fill(COMMIT));
+        prepare("AlterShareGroup", fill("{'group':'$G','settings':{'ttl.ms':'1'}}"));
+        prepare("Receive", fill(body("Receive")));
+        String request = fill(body("TraceMessage"));
+        Acl read = allow(Operation.READ, Resource.topic(topic));
+        Acl describe = allow(Operation.DESCRIBE, Resource.group(group));
+
+        grant(read, describe, allow(Operation.READ, Resource.topic("traced.dlq")));
+        String trace;
+        do {
+            trace = alice.send("TraceMessage", request);
+        } while (!trace.contains("DEAD_LETTERED"));
+        assertThat(trace).contains("time to live", "Not passed");
+
+        grant(read, describe);
+        assertThat(alice.send("TraceMessage", request))
+                .contains("may not read traced.dlq")
+                .doesNotContain("time to live");
+        grant(read);
+        assertThat(alice.send("TraceMessage", request)).contains("FOUND").doesNotContain(group, "dlq");
     }
 
     @Test

@@ -4,17 +4,28 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
+import io.millrace.protocol.v1.BeginTransactionRequest;
+import io.millrace.protocol.v1.CommitOffsetsRequest;
+import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeadLetter;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeShareGroupRequest;
+import io.millrace.protocol.v1.EndTransactionRequest;
 import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.ListDeadLettersRequest;
 import io.millrace.protocol.v1.ListDeadLettersResponse;
+import io.millrace.protocol.v1.ListShareMessagesRequest;
+import io.millrace.protocol.v1.MessageTrace;
+import io.millrace.protocol.v1.MessageTrace.TransactionOutcome;
+import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.QueueSubscription;
@@ -27,6 +38,11 @@ import io.millrace.protocol.v1.Settlement;
 import io.millrace.protocol.v1.Settlement.Action;
 import io.millrace.protocol.v1.SettlementResult;
 import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareMessage;
+import io.millrace.protocol.v1.ShareMessage.State;
+import io.millrace.protocol.v1.TraceMessageRequest;
+import io.millrace.protocol.v1.TraceServiceGrpc;
+import io.millrace.protocol.v1.TransactionServiceGrpc;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -37,6 +53,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -48,6 +65,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class QueueApiTest extends SingleBrokerTestBase {
     private final QueueServiceGrpc.QueueServiceBlockingStub queues = QueueServiceGrpc.newBlockingStub(broker.channel());
+    private final TraceServiceGrpc.TraceServiceBlockingStub traces = TraceServiceGrpc.newBlockingStub(broker.channel());
     private final List<Worker> workers = new ArrayList<>();
 
     /** Also the name of the group. */
@@ -209,6 +227,174 @@ class QueueApiTest extends SingleBrokerTestBase {
     void topicThatCannotHaveADeadLetterTopicIsRejected() throws Exception {
         assertThat(new Worker(topic, "", "x".repeat(177)).end.get().getDescription())
                 .contains("at most 176 characters");
+    }
+
+    @Test
+    void traceFollowsMessagesThroughAShareGroup() throws Exception {
+        queues.alterShareGroup(AlterShareGroupRequest.newBuilder()
+                .setGroup(topic)
+                .putSettings("ordering", "key")
+                .putSettings("filter", "key != 'skip'")
+                .putSettings("lease.ms", "3600000")
+                .putSettings("retry.backoff.ms", "7200000")
+                .putSettings("retry.backoff.max.ms", "7200000")
+                .build());
+        produceKeys("a", "a", "skip", "retry", "done", "dead", "free");
+        Worker worker = new Worker(topic, "m");
+        assertThat(awaitState(0, State.NOT_READ).getGroup()).isEqualTo(topic);
+
+        long start = System.currentTimeMillis();
+        worker.receive(4);
+        worker.settle(Action.RELEASE, 3L);
+        worker.settle(Action.ACKNOWLEDGE, 4L);
+        worker.settle(Action.REJECT, 5L);
+        assertThat(awaitState(5, State.DEAD_LETTERED).getSummary()).contains(topic + ".dlq at offset 0 (because)");
+        List<ShareMessage> all = LongStream.range(0, 7)
+                .mapToObj(offset -> trace(offset).getShareGroups(0))
+                .toList();
+        assertThat(all)
+                .map(ShareMessage::getState)
+                .containsExactly(
+                        State.LEASED,
+                        State.BLOCKED,
+                        State.FILTERED,
+                        State.RETRYING,
+                        State.DONE,
+                        State.DEAD_LETTERED,
+                        State.AVAILABLE);
+        assertThat(all.get(0).getSummary()).startsWith("Leased to m until").contains("delivery 1");
+        assertThat(all.get(0).getDeadlineMillis() - start).isBetween(3_500_000L, 3_700_000L);
+        assertThat(all.get(1).getSummary()).contains("behind offset 0");
+        assertThat(all.get(3).getDeadlineMillis() - start).isBetween(7_100_000L, 7_300_000L);
+        assertThat(post("trace-message", "{\"topic\":\"" + topic + "\",\"key\":\"YQ==\"}"))
+                .contains("BLOCKED");
+
+        var list = ListShareMessagesRequest.newBuilder().setGroup(topic);
+        var listed = traces.listShareMessages(list.setLimit(3).build());
+        assertThat(listed.getMessagesList()).containsExactly(all.get(0), all.get(3), all.get(1));
+        assertThat(listed.getTruncated()).isFalse();
+        assertThat(traces.listShareMessages(list.setLimit(2).build()).getTruncated())
+                .isTrue();
+
+        redrive();
+        worker.receive(2);
+        assertThat(trace(5).getShareGroups(0).getState()).isEqualTo(State.LEASED);
+        worker.settle(Action.ACKNOWLEDGE, 5L);
+        assertThat(awaitState(5, State.DONE).getSummary()).contains("redriven and acknowledged");
+    }
+
+    @Test
+    void traceShowsADeadLetterThatCannotBeWritten() throws Exception {
+        admin.createTopic(CreateTopicRequest.newBuilder()
+                .setName(topic + ".dlq")
+                .setPartitions(1)
+                .setReplicationFactor(1)
+                .putSettings("cleanup.policy", "compact")
+                .build());
+        produce("a");
+        Worker worker = new Worker(topic, "");
+        worker.receive(1);
+        worker.settle(Action.REJECT, 0L);
+
+        assertThat(awaitState(0, State.DEAD_LETTERING).getFailureReason()).isEqualTo("because");
+    }
+
+    @Test
+    void traceShowsTheOutcomeOfATransaction() throws Exception {
+        var transactions = TransactionServiceGrpc.newBlockingStub(broker.channel());
+        var begin =
+                BeginTransactionRequest.newBuilder().setTransactionalId(topic).build();
+        var first = transactions.beginTransaction(begin).getTransaction();
+        messages.produce(
+                records(topic, 0, value("a")).toBuilder().setTransaction(first).build());
+        assertThat(trace(0).getTransaction()).isEqualTo(TransactionOutcome.PENDING);
+
+        transactions.abortTransaction(
+                EndTransactionRequest.newBuilder().setTransaction(first).build());
+        var second = transactions.beginTransaction(begin).getTransaction();
+        messages.produce(
+                records(topic, 0, value("b")).toBuilder().setTransaction(second).build());
+        transactions.commitTransaction(
+                EndTransactionRequest.newBuilder().setTransaction(second).build());
+        new Worker(topic, "").receive(1);
+
+        assertThat(trace(0).getTransaction()).isEqualTo(TransactionOutcome.ABORTED);
+        assertThat(trace(0).getShareGroups(0).getSummary()).contains("aborted");
+        assertThat(trace(1).getStatus()).isEqualTo(MessageTrace.Status.TRANSACTION_MARKER);
+        assertThat(trace(2).getTransaction()).isEqualTo(TransactionOutcome.COMMITTED);
+    }
+
+    @Test
+    void traceFindsTheLatestKeyAndExplainsMissingMessages() throws Exception {
+        produceKeys("gone", "old", "k");
+        for (int i = 0; i < 20; i++) {
+            produceKeys("x", i < 5 ? "k" : "y", "k" + i);
+        }
+        deleteRecords(1);
+        GroupServiceGrpc.newBlockingStub(broker.channel())
+                .commitOffsets(CommitOffsetsRequest.newBuilder()
+                        .setGroup(topic)
+                        .addOffsets(PartitionCommit.newBuilder().setTopic(topic).setOffset(2))
+                        .build());
+
+        assertThat(trace("k").getOffset()).isEqualTo(16);
+        for (int i = 0; i < 20; i++) {
+            assertThat(trace("k" + i).getOffset()).isEqualTo(5 + 3 * i);
+        }
+        assertThat(trace("old").getTerm()).isPositive();
+        assertThat(trace("old").getConsumerGroups(0).getPassed()).isTrue();
+        assertThat(trace(2).getConsumerGroups(0).getPassed()).isFalse();
+        assertThat(trace("gone").getStatus()).isEqualTo(MessageTrace.Status.KEY_NOT_FOUND);
+        assertThat(trace(0).getStatus()).isEqualTo(MessageTrace.Status.DELETED);
+        assertThat(post("trace-message", "{\"topic\":\"" + topic + "\",\"partition\":0,\"offset\":63}"))
+                .contains("NOT_WRITTEN");
+    }
+
+    @Test
+    void traceBoundsItsSearchAndItsRecord() {
+        produceKeys("old");
+        Bytes large = batch(Compression.ZSTD, "x".repeat(MIB - 100));
+        for (int i = 0; i < 70; i++) {
+            messages.produce(batches(topic, large));
+        }
+
+        assertThat(trace("old").getStatus()).isEqualTo(MessageTrace.Status.SEARCH_LIMIT_REACHED);
+        MessageTrace trace = trace(1);
+        assertThat(trace.getRecord().getValue().size()).isEqualTo(16 << 10);
+        assertThat(trace.getRecordTruncated()).isTrue();
+        assertThat(trace.getValueBytes()).isEqualTo(MIB - 100);
+    }
+
+    private MessageTrace trace(long offset) {
+        return traces.traceMessage(TraceMessageRequest.newBuilder()
+                .setTopic(topic)
+                .setPartition(0)
+                .setOffset(offset)
+                .build());
+    }
+
+    private MessageTrace trace(String key) {
+        return traces.traceMessage(TraceMessageRequest.newBuilder()
+                .setTopic(topic)
+                .setKey(utf8(key))
+                .build());
+    }
+
+    private ShareMessage awaitState(long offset, State state) {
+        MessageTrace trace;
+        do {
+            trace = trace(offset);
+        } while (trace.getShareGroupsCount() == 0 || trace.getShareGroups(0).getState() != state);
+        return trace.getShareGroups(0);
+    }
+
+    private void produceKeys(String... keys) {
+        messages.produce(records(
+                topic,
+                0,
+                Stream.of(keys)
+                        .map(key -> value("v").toBuilder().setKey(utf8(key)).build())
+                        .toArray(Record[]::new)));
     }
 
     private void produce(String... values) {

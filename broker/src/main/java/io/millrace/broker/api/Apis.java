@@ -30,6 +30,7 @@ import io.millrace.broker.api.scheduler.SchedulerApi;
 import io.millrace.broker.api.security.SecurityApi;
 import io.millrace.broker.api.share.QueueApis;
 import io.millrace.broker.api.share.ShareBackend;
+import io.millrace.broker.api.trace.TraceApi;
 import io.millrace.broker.api.transaction.TransactionApi;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
@@ -76,6 +77,7 @@ public record Apis(
         GroupOffsetsApi groupOffsets,
         ConsumeApi consume,
         QueueApis queues,
+        TraceApi traces,
         TransactionApi transactions,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
@@ -218,6 +220,15 @@ public record Apis(
                 backend.controllerClient(),
                 timeouts,
                 settings.security());
+        ShareBackend shares = new ShareBackend(
+                access,
+                backend.topics(),
+                new ShareCoordinatorClient(backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
+                backend.reader(),
+                backend.quotas().fetch(),
+                timeouts,
+                backend.gateway()::nowMillis,
+                executor);
         return new Apis(
                 produce,
                 fetch,
@@ -243,16 +254,8 @@ public record Apis(
                 new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),
                 new GroupOffsetsApi(access, backend.topics(), backend.groups(), commits, timeouts),
                 consume,
-                QueueApis.create(new ShareBackend(
-                        access,
-                        backend.topics(),
-                        new ShareCoordinatorClient(
-                                backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
-                        backend.reader(),
-                        backend.quotas().fetch(),
-                        timeouts,
-                        backend.gateway()::nowMillis,
-                        executor)),
+                QueueApis.create(shares),
+                new TraceApi(shares, backend.groups(), inspection),
                 new TransactionApi(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
                 admin,

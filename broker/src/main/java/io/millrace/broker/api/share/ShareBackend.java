@@ -28,7 +28,8 @@ public record ShareBackend(
         RequestTimeouts timeouts,
         LongSupplier nowMillis,
         Executor executor) {
-    long deadline(RequestContext caller) {
+    /** Returns the end of a call on the gateway's clock, in milliseconds. */
+    public long deadline(RequestContext caller) {
         return deadline(caller, 0);
     }
 
@@ -37,7 +38,7 @@ public record ShareBackend(
     }
 
     /** Authorizes an operation on a group, and then validates the group's name. */
-    void requireGroup(RequestContext caller, Operation operation, String group) {
+    public void requireGroup(RequestContext caller, Operation operation, String group) {
         access.require(caller, operation, Resource.group(group));
         GroupRequestValidator.checkName("group", group);
     }

@@ -111,6 +111,15 @@ public final class GroupCoordinatorClient {
                 .thenAccept(done -> {});
     }
 
+    /** Returns the groups of each coordinator that consume a partition, or empty for one that is unavailable. */
+    public CompletionStage<List<Optional<List<GroupReply.Position>>>> positions(
+            PartitionKey partition, long deadlineMillis) {
+        return coordinators.queryAll(
+                new GroupCommand.ListPositions(partition),
+                reply -> unwrapReply(reply, GroupReply.PositionsListed.class).positions(),
+                deadlineMillis);
+    }
+
     public CompletionStage<List<CoordinatorGroups>> list(long timeoutMillis) {
         return list(partition -> true, timeoutMillis);
     }

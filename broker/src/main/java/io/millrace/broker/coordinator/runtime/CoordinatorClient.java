@@ -13,11 +13,13 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** A client that sends commands to the coordinators of one internal topic, on any broker. Thread-safe. */
@@ -116,6 +118,25 @@ public final class CoordinatorClient<C, P> {
                     }
                     return messages.decodeReply(((PartitionReply.Coordinated) reply).response());
                 });
+    }
+
+    /**
+     * Sends a read-only command to all coordinators. The stage never fails.
+     *
+     * @param convert extracts the result from a reply, and throws for a rejection
+     * @return one result per coordinator, which is empty if that coordinator failed or missed the deadline
+     */
+    public <T> CompletionStage<List<Optional<T>>> queryAll(C command, Function<P, T> convert, long deadlineMillis) {
+        List<CompletableFuture<Optional<T>>> results = new ArrayList<>();
+        TopicMetadata topic = topic().orElse(null);
+        for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
+            results.add(send(topic, i, command, CommandKind.READ, 0, deadlineMillis)
+                    .thenApply(convert)
+                    .handle((result, thrown) -> Optional.ofNullable(result))
+                    .toCompletableFuture());
+        }
+        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
     }
 
     private static RuntimeException toCoordinatorError(Throwable thrown) {

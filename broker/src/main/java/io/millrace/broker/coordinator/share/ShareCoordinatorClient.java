@@ -11,6 +11,7 @@ import io.millrace.broker.coordinator.share.state.ShareSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.filter.RecordFilter;
 import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -118,6 +120,20 @@ public final class ShareCoordinatorClient {
         }
         return all.thenApply(groups -> groups.sorted(Comparator.comparing(ShareReply.GroupSummary::group))
                 .toList());
+    }
+
+    public CompletionStage<ShareReply.MessagesListed> listMessages(String group, int limit, long deadlineMillis) {
+        return send(new ShareCommand.ListMessages(group, limit), CommandKind.READ, 0, deadlineMillis)
+                .thenApply(ShareReply.MessagesListed.class::cast);
+    }
+
+    /** Returns the state of a message in the groups of each coordinator, or empty for one that is unavailable. */
+    public CompletionStage<List<Optional<List<ShareReply.GroupTrace>>>> trace(
+            PartitionKey partition, long offset, long deadlineMillis) {
+        return coordinators.queryAll(
+                new ShareCommand.TraceMessage("", partition, offset),
+                reply -> ((ShareReply.Traced) accepted(reply)).groups(),
+                deadlineMillis);
     }
 
     private CompletionStage<ShareReply> create(ShareCommand command, long deadlineMillis) {

@@ -22,6 +22,7 @@ import java.util.OptionalLong;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -77,6 +78,35 @@ public final class PartitionReader {
             Selection selection = new Selection(wanted.isEmpty() ? 0 : wanted.first(), wanted, wanted.size(), bytesMax);
             return fetch(partition, selection, 0, result -> result);
         });
+    }
+
+    /**
+     * Reads batches from the leader, including those of open and aborted transactions.
+     *
+     * @param deadlineMillis a time on the gateway's clock
+     * @param then runs on the reader's threads, where it may decompress the batches
+     */
+    public CompletionStage<Void> readUncommitted(
+            PartitionTarget target, long offset, int bytesMax, long deadlineMillis, Consumer<List<RecordBatch>> then) {
+        return gateway.send(target, new PartitionRequest.Fetch(offset, bytesMax, 1, 0, ReadMode.LEADER), deadlineMillis)
+                .response()
+                .thenApply(reply -> ((PartitionReply.Fetched) reply).batches())
+                .thenCompose(
+                        slice -> pool.submit(slice.sizeBytes(), () -> CompletableFuture.completedFuture(slice.batches())
+                                .thenAccept(then)));
+    }
+
+    /** Returns a copy of the cursor's record that does not retain its batch. */
+    public static StoredRecord copyOf(RecordCursor cursor) {
+        List<Header> headers = cursor.headers().stream()
+                .map(header -> new Header(header.key(), copy(header.value())))
+                .toList();
+        return new StoredRecord(
+                cursor.offset(), cursor.timestampMillis(), copy(cursor.key()), copy(cursor.value()), headers);
+    }
+
+    private static @Nullable Bytes copy(@Nullable Bytes slice) {
+        return slice == null ? null : Bytes.wrap(slice.toByteArray());
     }
 
     /** Returns the current offsets of a partition. Fails with UNKNOWN_TOPIC if the topic is deleted. */
@@ -186,17 +216,9 @@ public final class PartitionReader {
                     next = offset;
                     return false;
                 }
-                List<Header> headers = cursor.headers().stream()
-                        .map(header -> new Header(header.key(), copy(header.value())))
-                        .toList();
-                records.add(new StoredRecord(
-                        offset, cursor.timestampMillis(), copy(cursor.key()), copy(cursor.value()), headers));
+                records.add(copyOf(cursor));
             }
             return true;
-        }
-
-        private static @Nullable Bytes copy(@Nullable Bytes slice) {
-            return slice == null ? null : Bytes.wrap(slice.toByteArray());
         }
     }
 }

@@ -32,6 +32,8 @@ import io.millrace.protocol.v1.SchedulerService;
 import io.millrace.protocol.v1.SchedulerServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.SecurityService;
 import io.millrace.protocol.v1.SecurityServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.TraceService;
+import io.millrace.protocol.v1.TraceServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.TransactionService;
 import io.millrace.protocol.v1.TransactionServicePowerApiHandlerFactory;
 import io.netty.buffer.ByteBuf;
@@ -99,6 +101,7 @@ public final class GrpcServer implements ClientProtocol {
                         SchedulerService.name,
                         RouteService.name,
                         QueueService.name,
+                        TraceService.name,
                         GroupService.name,
                         TransactionService.name,
                         SecurityService.name));
@@ -136,6 +139,9 @@ public final class GrpcServer implements ClientProtocol {
         methods.addAll(methodsOf(
                 RouteService.description,
                 RouteServicePowerApiHandlerFactory.create(new RouteGrpcService(apis.routes()), errors, system)));
+        methods.addAll(methodsOf(
+                TraceService.description,
+                TraceServicePowerApiHandlerFactory.create(new TraceGrpcService(apis.traces()), errors, system)));
         methods.addAll(health.methods(errors, system));
         methods.addAll(ReflectionGrpcService.methods(
                 List.of(
@@ -145,6 +151,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(SchedulerService.description),
                         descriptorOf(RouteService.description),
                         descriptorOf(QueueService.description),
+                        descriptorOf(TraceService.description),
                         descriptorOf(GroupService.description),
                         descriptorOf(TransactionService.description),
                         descriptorOf(SecurityService.description),

@@ -39,6 +39,7 @@ import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.RouteRequest;
+import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
@@ -144,6 +145,7 @@ final class JsonActions {
                 "purge-dead-letters",
                 PurgeDeadLettersRequest.getDefaultInstance(),
                 apis.queues().deadLetters()::purgeDeadLetters);
+        actions.add("trace-message", TraceMessageRequest.getDefaultInstance(), apis.traces()::traceMessage);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);
         actions.add(

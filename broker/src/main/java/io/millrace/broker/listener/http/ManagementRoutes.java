@@ -46,7 +46,8 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return Stream.of(
                         ProbeEndpoints.endpoints(components),
                         SchedulerEndpoints.endpoints(components.apis().scheduler()),
-                        QueueEndpoints.endpoints(components.apis().queues()),
+                        QueueEndpoints.endpoints(
+                                components.apis().queues(), components.apis().traces()),
                         ClusterEndpoints.endpoints(components.apis().inspection()),
                         RouteEndpoints.endpoints(components.apis().routes()),
                         TransactionEndpoints.endpoints(components.apis().transactions()),

@@ -277,6 +277,17 @@ paths:
           description: The share group
           content: {application/json: {schema: {$ref: "#/components/schemas/ShareGroup"}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/share-groups/{group}/messages:
+    get:
+      tags: [cluster]
+      operationId: listShareMessages
+      summary: List the leased, retrying and blocked messages of a share group (TraceService.ListShareMessages)
+      parameters: [{name: group, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: At most 500 messages, oldest first, with the blocked ones last
+          content: {application/json: {schema: {$ref: "#/components/schemas/ShareMessages"}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/transactions:
     get:
       tags: [cluster]
@@ -967,6 +978,30 @@ paths:
         "200":
           description: The dead letter
           content: {application/json: {schema: {$ref: "#/components/schemas/DeadLetter"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/trace-message:
+    post:
+      tags: [changes]
+      operationId: traceMessage
+      summary: Trace the message at an offset, or the latest one with a key (TraceService.TraceMessage)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [topic]
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                partition: {type: integer, description: Required with an offset}
+                offset: {type: integer}
+                key: {type: string, contentEncoding: base64}
+            example: {topic: orders, partition: 0, offset: 7}
+      responses:
+        "200":
+          description: The trace, whose status explains a missing message. trace.proto documents the fields.
+          content: {application/json: {schema: {$ref: "#/components/schemas/MessageTrace"}}}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/redrive-dead-letters:
     post:
@@ -2135,6 +2170,78 @@ components:
         originalOffset: {type: integer}
         failureReason: {type: string}
         retryCount: {type: integer}
+    MessageTrace:
+      type: object
+      required: [status, summary, topic, partition, offset, record, recordTruncated, valueBytes, term, replicas,
+        transaction, consumerGroups, shareGroups, warnings]
+      additionalProperties: false
+      properties:
+        status:
+          enum: [FOUND, NOT_WRITTEN, DELETED, COMPACTED, TRANSACTION_MARKER, KEY_NOT_FOUND, SEARCH_LIMIT_REACHED]
+        summary: {type: string}
+        topic: {type: string}
+        partition: {type: integer}
+        offset: {type: integer}
+        record: {oneOf: [{$ref: "#/components/schemas/DeadLetterRecord"}, {type: "null"}]}
+        recordTruncated: {type: boolean}
+        valueBytes: {type: integer}
+        term: {type: integer}
+        replicas: {type: array, items: {$ref: "#/components/schemas/ReplicaTrace"}}
+        transaction: {enum: [NOT_TRANSACTIONAL, PENDING, COMMITTED, ABORTED]}
+        consumerGroups: {type: array, items: {$ref: "#/components/schemas/ConsumerGroupTrace"}}
+        shareGroups: {type: array, items: {$ref: "#/components/schemas/ShareMessage"}}
+        warnings: {type: array, items: {type: string}}
+    ReplicaTrace:
+      type: object
+      required: [brokerId, leader, state]
+      additionalProperties: false
+      properties:
+        brokerId: {type: integer}
+        leader: {type: boolean}
+        state: {enum: [UNKNOWN, STORED, BEHIND]}
+    ConsumerGroupTrace:
+      type: object
+      required: [group, passed, committedOffset, summary]
+      additionalProperties: false
+      properties:
+        group: {type: string}
+        passed: {type: boolean}
+        committedOffset: {type: integer}
+        summary: {type: string}
+    ShareMessages:
+      type: object
+      required: [messages, truncated]
+      additionalProperties: false
+      properties:
+        messages: {type: array, items: {$ref: "#/components/schemas/ShareMessage"}}
+        truncated: {type: boolean}
+    ShareMessage:
+      type: object
+      required: [group, topic, partition, offset, state, summary, deliveryCount, memberId, clientId, deadlineMillis,
+        blockedBy, deadLetter, failureReason]
+      additionalProperties: false
+      properties:
+        group: {type: string}
+        topic: {type: string}
+        partition: {type: integer}
+        offset: {type: integer}
+        state: {enum: [NOT_READ, FILTERED, AVAILABLE, BLOCKED, LEASED, RETRYING, DEAD_LETTERING, DEAD_LETTERED, DONE]}
+        summary: {type: string}
+        deliveryCount: {type: integer}
+        memberId: {type: string}
+        clientId: {type: string}
+        deadlineMillis: {type: integer}
+        blockedBy: {oneOf: [{$ref: "#/components/schemas/MessagePosition"}, {type: "null"}]}
+        deadLetter: {oneOf: [{$ref: "#/components/schemas/MessagePosition"}, {type: "null"}]}
+        failureReason: {type: string}
+    MessagePosition:
+      type: object
+      required: [topic, partition, offset]
+      additionalProperties: false
+      properties:
+        topic: {type: string}
+        partition: {type: integer}
+        offset: {type: integer}
     DeadLetterRecord:
       type: object
       required: [offset, timestampMillis, key, value, headers]

@@ -97,6 +97,14 @@ public sealed interface GroupCommand {
         }
     }
 
+    /** Lists the groups that own a partition or have an offset in its topic, as {@link GroupReply.PositionsListed}. */
+    record ListPositions(PartitionKey partition) implements GroupCommand {
+        @Override
+        public String group() {
+            return "";
+        }
+    }
+
     /** Lists the coordinator's groups. Returns {@link GroupReply.Listed}. */
     record ListGroups() implements GroupCommand {
         @Override

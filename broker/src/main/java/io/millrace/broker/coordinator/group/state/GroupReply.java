@@ -69,6 +69,11 @@ public sealed interface GroupReply {
 
     record PendingTransaction(String group, long producerId, long transactionNumber) {}
 
+    record PositionsListed(List<Position> positions) implements GroupReply {}
+
+    /** @param committedOffset -1 if the group has not committed an offset for the partition */
+    record Position(String group, long committedOffset) {}
+
     record Listed(List<Summary> groups) implements GroupReply {}
 
     /**

@@ -175,6 +175,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             return fetchOffsets(fetch);
         } else if (command instanceof GroupCommand.Leave leave) {
             return membership.leave(leave, decision);
+        } else if (command instanceof GroupCommand.ListPositions list) {
+            return positions(list.partition());
         } else if (command instanceof GroupCommand.ListPending) {
             return new GroupReply.PendingListed(transactions.listPending());
         } else if (command instanceof GroupCommand.ListGroups) {
@@ -300,8 +302,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     private GroupReply describe(ConsumerGroup group) {
         Optional<ClassicGroupMetadata> metadata = classic.describe(group);
-        SortedMap<String, Member> members = metadata.map(known -> ClassicMembership.asNativeMembers(known, topics))
-                .orElseGet(() -> new TreeMap<>(group.members()));
+        SortedMap<String, Member> members = membersOf(group, metadata);
         Set<PartitionKey> named = new TreeSet<>(group.owners().keySet());
         members.values().forEach(member -> named.addAll(member.ownedSince().keySet()));
         named.addAll(group.offsets().keySet());
@@ -315,6 +316,31 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 members,
                 offsetsOf(group),
                 topics.names(named));
+    }
+
+    private SortedMap<String, Member> membersOf(ConsumerGroup group, Optional<ClassicGroupMetadata> metadata) {
+        return metadata.map(known -> ClassicMembership.asNativeMembers(known, topics))
+                .orElseGet(() -> new TreeMap<>(group.members()));
+    }
+
+    private GroupReply positions(PartitionKey partition) {
+        List<GroupReply.Position> positions = new ArrayList<>();
+        for (ConsumerGroup group : table.groups().values()) {
+            if (consumes(group, partition)) {
+                OffsetAndMetadata committed = group.offsets().get(partition);
+                positions.add(new GroupReply.Position(group.name(), committed == null ? -1 : committed.offset()));
+            }
+        }
+        return new GroupReply.PositionsListed(positions);
+    }
+
+    private boolean consumes(ConsumerGroup group, PartitionKey partition) {
+        long topicId = partition.topicId();
+        var offsets = group.offsets().subMap(new PartitionKey(topicId, 0), new PartitionKey(topicId + 1, 0));
+        return !offsets.isEmpty()
+                || membersOf(group, classic.describe(group)).values().stream()
+                        .flatMap(member -> member.owned().stream())
+                        .anyMatch(held -> held.partition().equals(partition));
     }
 
     private GroupReply delete(GroupCommand.Delete delete, DecisionBuilder decision) {

@@ -49,6 +49,12 @@ final class MessageIndex {
         return leases.get(new LeaseKey(partition, offset));
     }
 
+    /** Returns the oldest unfinished message with the same key. Without key ordering, that is the message itself. */
+    TrackedMessage oldestWithKeyOf(TrackedMessage message) {
+        ArrayDeque<TrackedMessage> sameKey = byKey.get(message.stored.getKeyHash());
+        return sameKey == null ? message : sameKey.getFirst();
+    }
+
     int failedCount() {
         return failedByTopic.values().stream().mapToInt(Set::size).sum();
     }

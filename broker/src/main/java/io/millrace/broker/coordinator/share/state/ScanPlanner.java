@@ -23,7 +23,7 @@ import java.util.stream.Stream;
  * which takes it past the messages of blocked keys. Each cursor has at most one scan in flight.
  */
 final class ScanPlanner {
-    private static final int REDRIVE_PARTITION = -1;
+    static final int REDRIVE_PARTITION = -1;
     private static final int RECORDS_MAX = 2_000;
     private static final long DEMAND_MILLIS = 30_000;
     private static final long LONG_POLL_MILLIS = 5_000;

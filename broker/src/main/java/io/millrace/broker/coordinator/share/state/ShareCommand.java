@@ -97,6 +97,12 @@ public sealed interface ShareCommand {
     /** Lists all groups of the coordinator. The group name is ignored. */
     record ListGroups(String group) implements ShareCommand {}
 
+    /** Reports the state of one message in all groups of the coordinator. The group name is ignored. */
+    record TraceMessage(String group, PartitionKey partition, long offset) implements ShareCommand {}
+
+    /** Lists the unfinished messages of a group, except for those that only wait for a consumer. */
+    record ListMessages(String group, int limit) implements ShareCommand {}
+
     /** Redrives or purges the group's dead letters of a topic, up to an offset in the dead-letter topic. */
     record ResolveDeadLetters(String group, long topicId, long deadLetterTopicId, long endOffset, boolean redrive)
             implements ShareCommand {}

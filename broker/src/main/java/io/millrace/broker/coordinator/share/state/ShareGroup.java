@@ -65,6 +65,8 @@ final class ShareGroup {
             return heartbeat(heartbeat, isDeleted);
         } else if (command instanceof ShareCommand.Describe) {
             return describe(brokerId);
+        } else if (command instanceof ShareCommand.ListMessages list) {
+            return inspector().list(list.limit());
         } else if (command instanceof ShareCommand.Alter alter) {
             alter(alter);
             return describe(brokerId);
@@ -155,6 +157,11 @@ final class ShareGroup {
         Set<String> consumers = new HashSet<>(members.keySet());
         state.index().leased().forEach(message -> consumers.add(message.delivery.getMemberId()));
         return consumers.size();
+    }
+
+    MessageInspector inspector() {
+        return new MessageInspector(
+                state, id -> members.containsKey(id) ? members.get(id).clientId() : "");
     }
 
     ShareReply.GroupSummary summary() {

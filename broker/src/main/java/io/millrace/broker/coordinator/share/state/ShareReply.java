@@ -5,6 +5,7 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** A share coordinator's reply to a {@link ShareCommand}. */
 public sealed interface ShareReply {
@@ -89,4 +90,51 @@ public sealed interface ShareReply {
     record GroupSummary(String group, int members, boolean paused) {}
 
     record Listed(List<GroupSummary> groups) implements ShareReply {}
+
+    /** The stage of an unfinished message. {@code trace.proto} explains the constants. */
+    enum Stage {
+        AVAILABLE,
+        BLOCKED,
+        LEASED,
+        RETRYING,
+        DEAD_LETTERING
+    }
+
+    /** @param deadlineMillis when the lease ends or the retry is due, since the epoch; otherwise 0 */
+    record UnfinishedMessage(
+            MessageLocation location,
+            Stage stage,
+            int deliveryCount,
+            String memberId,
+            String clientId,
+            long deadlineMillis,
+            Optional<MessageLocation> blockedBy,
+            String reason) {}
+
+    record MessagesListed(List<UnfinishedMessage> messages, boolean truncated) implements ShareReply {}
+
+    /**
+     * A group's offsets in a dead-letter topic. The dead letters below {@code resolvedOffset} were redriven or purged.
+     * Those from {@code position} to {@code endOffset} still wait for their redrive.
+     */
+    record RedriveProgress(long deadLetterTopicId, long position, long endOffset, long resolvedOffset) {}
+
+    /**
+     * What one group knows about a message.
+     *
+     * @param scanned whether the group has read past the offset
+     * @param deadLettered the number of dead letters from the message's partition
+     * @param message present while the group tracks the message
+     */
+    record GroupTrace(
+            String group,
+            boolean damaged,
+            boolean paused,
+            boolean scanned,
+            String filter,
+            long deadLettered,
+            RedriveProgress redrive,
+            Optional<UnfinishedMessage> message) {}
+
+    record Traced(List<GroupTrace> groups) implements ShareReply {}
 }

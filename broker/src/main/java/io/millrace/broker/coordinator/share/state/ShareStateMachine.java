@@ -68,6 +68,10 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         if (command instanceof ShareCommand.ListGroups) {
             return new ShareReply.Listed(
                     groups.values().stream().map(ShareGroup::summary).toList());
+        } else if (command instanceof ShareCommand.TraceMessage trace) {
+            return new ShareReply.Traced(groups.values().stream()
+                    .flatMap(group -> group.inspector().trace(trace.partition(), trace.offset()).stream())
+                    .toList());
         } else if (command instanceof ShareCommand.Scanned) {
             context.scansInFlight--;
         } else if (command instanceof ShareCommand.Alter alter) {
