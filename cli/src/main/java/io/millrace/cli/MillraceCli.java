@@ -14,6 +14,7 @@ import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.DeadLetterCommands;
+import io.millrace.cli.records.MessageCommands;
 import io.millrace.cli.records.ProduceCommand;
 import io.millrace.cli.records.ScheduledCommands;
 import io.millrace.cli.security.AclCommands;
@@ -105,6 +106,7 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(GroupCommands.commandLine(console))
                 .addSubcommand(QueueCommands.commandLine(console))
                 .addSubcommand(DeadLetterCommands.commandLine(console))
+                .addSubcommand(MessageCommands.commandLine(console))
                 .addSubcommand(TransactionCommands.commandLine(console))
                 .addSubcommand(new ProduceCommand(console))
                 .addSubcommand(new ConsumeCommand(console))

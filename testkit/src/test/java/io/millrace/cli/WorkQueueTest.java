@@ -172,8 +172,13 @@ class WorkQueueTest {
         }
         assertThat(cli("dlq show mail 0:0")).contains("\"bob\"", "dlq.failure.reason", "bounced");
         assertThat(cli("queue describe a")).containsPattern("mail-0 +2 +0 +0 +0 +1 +0");
+        assertThat(cli("message trace mail --key k"))
+                .contains("partition 0, offset 1", "bob (3 bytes)", "broker 1 (leader) stored")
+                .containsPattern("a +share +Dead-lettered to mail.dlq at offset 0")
+                .containsPattern("b +share +Dead-lettered to mail.dlq at offset 1");
         JsonConvention convention = new JsonConvention();
-        for (String command : List.of("queue list", "queue describe a", "dlq list mail -g a")) {
+        for (String command :
+                List.of("queue list", "queue describe a", "dlq list mail -g a", "message trace mail -p 0 --offset 1")) {
             convention.check(command, new ObjectMapper().readTree(cli(command + " --json")));
         }
         assertThat(convention.violations()).isEmpty();

@@ -17,6 +17,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -54,6 +56,15 @@ class CompactedTopicClientTest {
                         .join();
             } while (fetched.nextOffset() < END || fetched.records().size() > 2);
             assertThat(fetched.records()).extracting(StoredRecord::offset).containsExactly(1L, 3L);
+            assertThat(LongStream.range(0, END))
+                    .map(offset -> client.admin()
+                            .traceMessage(reader.partition(), offset)
+                            .status())
+                    .containsExactly("COMPACTED", "FOUND", "COMPACTED", "FOUND", "COMPACTED");
+            assertThat(client.admin()
+                            .traceKey(TOPIC, OptionalInt.empty(), Bytes.utf8("x"))
+                            .status())
+                    .isEqualTo("KEY_NOT_FOUND");
 
             try (Consumer consumer =
                     client.newConsumer(ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("readers")))) {
@@ -64,6 +75,8 @@ class CompactedTopicClientTest {
                     consumer.poll(Duration.ofMillis(50)).forEach(record -> offsets.add(record.offset()));
                 }
                 assertThat(offsets).containsExactly(1L, 3L);
+                assertThat(client.admin().traceMessage(reader.partition(), 1).consumerGroups())
+                        .hasSize(1);
                 consumer.commitSync();
                 assertThat(consumer.committed(List.of(reader.partition())).values())
                         .singleElement()

@@ -1,6 +1,7 @@
 package io.millrace.client.admin;
 
 import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.Collection;
@@ -450,4 +451,26 @@ public interface Admin {
      *     COORDINATOR_UNAVAILABLE, or a common error
      */
     void abortTransaction(String transactionalId);
+
+    /**
+     * Reports where a message is: its replicas, its transaction, and its state in each group.
+     *
+     * @param partition the topic and partition number; the caller needs READ on the topic
+     * @param offset the offset of the message
+     * @return the trace, whose status explains a missing message
+     * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, NO_LEADER, or a common error
+     */
+    MessageTrace traceMessage(TopicPartition partition, long offset);
+
+    /**
+     * Traces the latest message with a key; see {@link #traceMessage}. The broker searches at most the last 64 MiB of
+     * one partition.
+     *
+     * @param topic the topic name
+     * @param partition the partition to search; empty selects the one that the default partitioner chooses
+     * @param key the key
+     * @return the trace, whose status is SEARCH_LIMIT_REACHED if the search gave up
+     * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, NO_LEADER, or a common error
+     */
+    MessageTrace traceKey(String topic, OptionalInt partition, Bytes key);
 }

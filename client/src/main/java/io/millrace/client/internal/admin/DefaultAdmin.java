@@ -9,6 +9,7 @@ import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.GroupDescription;
 import io.millrace.client.admin.GroupListing;
 import io.millrace.client.admin.LeaderRebalancePlan;
+import io.millrace.client.admin.MessageTrace;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.admin.PartitionReassignment;
@@ -26,7 +27,9 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.util.Durations;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
@@ -61,6 +64,8 @@ import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.protocol.v1.TopicReplication;
+import io.millrace.protocol.v1.TraceMessageRequest;
+import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
@@ -384,6 +389,26 @@ public final class DefaultAdmin implements Admin {
                 .stream()
                 .map(TransactionResponses::description)
                 .toList();
+    }
+
+    @Override
+    public MessageTrace traceMessage(TopicPartition partition, long offset) {
+        return trace(TraceMessageRequest.newBuilder()
+                .setTopic(partition.topic())
+                .setPartition(partition.partition())
+                .setOffset(offset));
+    }
+
+    @Override
+    public MessageTrace traceKey(String topic, OptionalInt partition, Bytes key) {
+        var request = TraceMessageRequest.newBuilder().setTopic(topic).setKey(ByteStrings.wrap(key));
+        partition.ifPresent(request::setPartition);
+        return trace(request);
+    }
+
+    private MessageTrace trace(TraceMessageRequest.Builder request) {
+        return TraceResponses.trace(
+                Futures.await(caller.read(TraceServiceGrpc.getTraceMessageMethod(), request.build())));
     }
 
     @Override

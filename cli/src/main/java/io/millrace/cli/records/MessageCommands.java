@@ -1,0 +1,216 @@
+package io.millrace.cli.records;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.MessageTrace;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code millrace message} commands. */
+@Command(
+        name = "message",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "Find out where a message is.")
+public final class MessageCommands extends CommandGroup {
+    private static final int PREVIEW_BYTES_MAX = 200;
+
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new MessageCommands()).addSubcommand(new Trace(console));
+    }
+
+    @Command(
+            name = "trace",
+            mixinStandardHelpOptions = true,
+            description = {
+                "Show the replicas, the transaction and the groups of one message.",
+                "",
+                "Select it with --partition and --offset, or with --key. The exit status is 1 if it is not found."
+            })
+    static final class Trace extends ClientCommand {
+        @Parameters(paramLabel = "TOPIC", description = "Topic name.")
+        private String topic = "";
+
+        @Option(
+                names = {"-p", "--partition"},
+                paramLabel = "P",
+                description = "Partition. Default with --key: the partition that the key hashes to.")
+        private @Nullable Integer partition;
+
+        @Option(names = "--offset", paramLabel = "O", description = "Trace the message at this offset.")
+        private @Nullable Long offset;
+
+        @Option(names = "--key", paramLabel = "K", description = "Trace the latest message with this key.")
+        private @Nullable String key;
+
+        @Option(names = "--json", description = "Print JSON instead of text.")
+        private boolean json;
+
+        Trace(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void validate() {
+            if ((key == null) == (offset == null) || (offset != null && partition == null)) {
+                throw usageError("select the message either with --partition and --offset, or with --key");
+            } else if ((partition != null && partition < 0) || (offset != null && offset < 0)) {
+                throw usageError("--partition and --offset must not be negative");
+            }
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            OptionalInt number = partition == null ? OptionalInt.empty() : OptionalInt.of(partition);
+            MessageTrace trace = key != null
+                    ? client.admin().traceKey(topic, number, Bytes.utf8(key))
+                    : client.admin()
+                            .traceMessage(
+                                    new TopicPartition(topic, number.orElseThrow()), Objects.requireNonNull(offset));
+            if (json) {
+                console.print(Json.line(out -> write(out, trace)));
+            } else {
+                trace.message().ifPresent(message -> console.print(text(trace, message)));
+            }
+            console.warn(trace.warnings());
+            if (trace.message().isEmpty()) {
+                throw new CliException(trace.summary());
+            }
+        }
+    }
+
+    private static String text(MessageTrace trace, MessageTrace.Message message) {
+        ConsumerRecord record = message.record();
+        String replicas = trace.replicas().stream()
+                .map(replica -> "broker " + replica.brokerId() + (replica.leader() ? " (leader) " : " ")
+                        + words(replica.state()))
+                .collect(Collectors.joining(", "));
+        Table facts = new Table(
+                        "Message:",
+                        record.topic() + ", partition " + record.partition() + ", offset " + record.offset())
+                .row("Timestamp:", Instant.ofEpochMilli(record.timestampMillis()))
+                .row("Raft term:", message.term())
+                .row("Key:", preview(record.key()))
+                .row("Value:", preview(record.value()) + " (" + Text.count(message.valueBytes(), "byte", "bytes") + ")")
+                .row("Replicas:", replicas)
+                .row("Transaction:", words(message.transaction()));
+        Table groups = new Table("GROUP", "TYPE", "STATE");
+        trace.consumerGroups().forEach(group -> groups.row(Text.printable(group.group()), "consumer", group.summary()));
+        trace.shareGroups()
+                .forEach(group -> groups.row(Text.printable(group.group()), "share", Text.printable(group.summary())));
+        boolean noGroups =
+                trace.consumerGroups().isEmpty() && trace.shareGroups().isEmpty();
+        return trace.summary() + "\n\n" + facts + "\n" + (noGroups ? "No groups were found.\n" : groups);
+    }
+
+    private static String words(String constant) {
+        return constant.toLowerCase(Locale.ROOT).replace('_', ' ');
+    }
+
+    private static String preview(@Nullable Bytes bytes) {
+        if (bytes == null) {
+            return "-";
+        }
+        int size = Math.min(bytes.size(), PREVIEW_BYTES_MAX);
+        return Text.printable(bytes.slice(0, size).toUtf8()) + (size < bytes.size() ? "..." : "");
+    }
+
+    private static void write(JsonGenerator out, MessageTrace trace) throws IOException {
+        out.writeStartObject();
+        out.writeStringField("status", trace.status());
+        out.writeStringField("summary", trace.summary());
+        writePosition(out, trace.partition(), trace.offset());
+        if (trace.message().isPresent()) {
+            MessageTrace.Message message = trace.message().get();
+            ConsumerRecord record = message.record();
+            out.writeObjectFieldStart("record");
+            out.writeNumberField("timestampMillis", record.timestampMillis());
+            RecordFormat.writeContent(out, record.key(), record.value(), record.headers());
+            out.writeEndObject();
+            out.writeBooleanField("recordTruncated", message.truncated());
+            out.writeNumberField("valueBytes", message.valueBytes());
+            out.writeNumberField("term", message.term());
+            out.writeStringField("transaction", message.transaction());
+        }
+        writeObjects(out, "replicas", trace.replicas(), replica -> {
+            out.writeNumberField("brokerId", replica.brokerId());
+            out.writeBooleanField("leader", replica.leader());
+            out.writeStringField("state", replica.state());
+        });
+        writeObjects(out, "consumerGroups", trace.consumerGroups(), group -> {
+            out.writeStringField("group", group.group());
+            out.writeBooleanField("passed", group.passed());
+            out.writeNumberField("committedOffset", group.committedOffset());
+            out.writeStringField("summary", group.summary());
+        });
+        writeObjects(out, "shareGroups", trace.shareGroups(), group -> {
+            out.writeStringField("group", group.group());
+            out.writeStringField("state", group.state());
+            out.writeStringField("summary", group.summary());
+            out.writeNumberField("deliveryCount", group.deliveryCount());
+            out.writeStringField("memberId", group.memberId());
+            out.writeStringField("clientId", group.clientId());
+            out.writeNumberField("deadlineMillis", group.deadlineMillis());
+            writeOptional(out, "blockedBy", group.blockedBy());
+            writeOptional(out, "deadLetter", group.deadLetter());
+            out.writeStringField("failureReason", group.failureReason());
+        });
+        out.writeFieldName("warnings");
+        out.writeArray(
+                trace.warnings().toArray(String[]::new), 0, trace.warnings().size());
+        out.writeEndObject();
+    }
+
+    private interface FieldWriter<T> {
+        void write(T item) throws IOException;
+    }
+
+    private static <T> void writeObjects(JsonGenerator out, String name, List<T> items, FieldWriter<T> fields)
+            throws IOException {
+        out.writeArrayFieldStart(name);
+        for (T item : items) {
+            out.writeStartObject();
+            fields.write(item);
+            out.writeEndObject();
+        }
+        out.writeEndArray();
+    }
+
+    private static void writeOptional(JsonGenerator out, String name, Optional<MessageTrace.Position> position)
+            throws IOException {
+        if (position.isEmpty()) {
+            out.writeNullField(name);
+        } else {
+            out.writeObjectFieldStart(name);
+            writePosition(out, position.get().partition(), position.get().offset());
+            out.writeEndObject();
+        }
+    }
+
+    private static void writePosition(JsonGenerator out, TopicPartition partition, long offset) throws IOException {
+        out.writeStringField("topic", partition.topic());
+        out.writeNumberField("partition", partition.partition());
+        out.writeNumberField("offset", offset);
+    }
+}
