@@ -53,6 +53,7 @@
     <logback.version>1.5.38</logback.version>
     <micrometer.version>1.17.2</micrometer.version>
     <prometheus.version>1.7.0</prometheus.version>
+    <opentelemetry.version>1.68.0</opentelemetry.version>
     <picocli.version>4.7.7</picocli.version>
     <leveldbjni.version>1.18.2</leveldbjni.version>
     <lz4.version>1.13.0</lz4.version>
@@ -123,6 +124,14 @@
         <groupId>io.netty</groupId>
         <artifactId>netty-bom</artifactId>
         <version>${netty.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <!-- Tracing: the API in the client, the SDK and the OTLP exporter in the broker. -->
+      <dependency>
+        <groupId>io.opentelemetry</groupId>
+        <artifactId>opentelemetry-bom</artifactId>
+        <version>${opentelemetry.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -361,6 +370,18 @@
         <artifactId>prometheus-metrics-exposition-textformats</artifactId>
         <version>${prometheus.version}</version>
       </dependency>
+      <!-- Exports spans with the JDK's HTTP client, which avoids OkHttp and Kotlin. -->
+      <dependency>
+        <groupId>io.opentelemetry</groupId>
+        <artifactId>opentelemetry-exporter-otlp</artifactId>
+        <version>${opentelemetry.version}</version>
+        <exclusions>
+          <exclusion>
+            <groupId>io.opentelemetry</groupId>
+            <artifactId>opentelemetry-exporter-sender-okhttp</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
       <!-- Latency percentiles without loss of the tail, in the bench command. -->
       <dependency>
         <groupId>org.hdrhistogram</groupId>
@@ -440,6 +461,14 @@
         <groupId>com.networknt</groupId>
         <artifactId>json-schema-validator</artifactId>
         <version>1.5.9</version>
+        <scope>test</scope>
+      </dependency>
+
+      <!-- Decodes exported spans. The last release for protobuf 3. -->
+      <dependency>
+        <groupId>io.opentelemetry.proto</groupId>
+        <artifactId>opentelemetry-proto</artifactId>
+        <version>1.3.2-alpha</version>
         <scope>test</scope>
       </dependency>
 

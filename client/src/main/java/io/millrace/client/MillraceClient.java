@@ -52,6 +52,7 @@ import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.scheduler.Scheduler;
 import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.Serializer;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -236,6 +237,7 @@ public final class MillraceClient implements AutoCloseable {
                 transactionalProducer(transactionalId, transactionSettings),
                 List.copyOf(topics),
                 settings.retryPolicy(),
+                records -> settings.tracing().startProcess(group.groupId(), records, 0),
                 timers,
                 random,
                 processors::remove);
@@ -453,6 +455,7 @@ public final class MillraceClient implements AutoCloseable {
         private String rack = "";
         private String clusterId = "";
         private Transport transport = Transport.AUTO;
+        private Tracing tracing = Tracing.NONE;
         private @Nullable TlsSettings tls;
         private @Nullable Credentials credentials;
 
@@ -587,6 +590,17 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
+         * Enables tracing for all producers and consumers of the client. By default, tracing is off.
+         *
+         * @param newTracing usually an {@link io.millrace.client.tracing.OpenTelemetryTracing}
+         * @return this builder
+         */
+        public Builder tracing(Tracing newTracing) {
+            tracing = newTracing;
+            return this;
+        }
+
+        /**
          * Creates the client. It connects when it is first used.
          *
          * @return the client, which the caller must close
@@ -602,7 +616,8 @@ public final class MillraceClient implements AutoCloseable {
                     METADATA_AGE_MAX,
                     retryPolicy,
                     rack,
-                    transport);
+                    transport,
+                    tracing);
             // The pool is unbounded, so that a callback that waits for another call cannot block that call.
             ExecutorService executor = ClientThreads.pool();
             ClientSecurity security = ClientSecurity.of(tls, credentials, executor);

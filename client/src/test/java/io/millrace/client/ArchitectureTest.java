@@ -14,6 +14,7 @@ import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
 import io.millrace.client.serialization.JsonSerde;
 import io.millrace.client.serialization.Serdes;
+import io.millrace.client.tracing.OpenTelemetryTracing;
 import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
@@ -62,6 +63,17 @@ class ArchitectureTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("com.fasterxml..")
+                .check(CLASSES);
+    }
+
+    @Test
+    void onlyOpenTelemetryTracingUsesOpenTelemetry() {
+        noClasses()
+                .that()
+                .doNotBelongToAnyOf(OpenTelemetryTracing.class)
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("io.opentelemetry..")
                 .check(CLASSES);
     }
 

@@ -10,6 +10,7 @@ import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.client.tracing.Tracing;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -53,7 +54,8 @@ public final class ClientFixture implements AutoCloseable {
                 Duration.ofSeconds(10),
                 RetryPolicy.DEFAULT,
                 rack,
-                Transport.GRPC);
+                Transport.GRPC,
+                Tracing.NONE);
         return new MillraceClient(
                 settings,
                 address -> {

@@ -1,6 +1,7 @@
 package io.millrace.protocol.record;
 
 import io.millrace.protocol.Bytes;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,5 +21,16 @@ public record Header(String key, @Nullable Bytes value) {
         if (!Utf8.canEncode(key)) {
             throw new IllegalArgumentException("header key contains an unpaired surrogate, which UTF-8 cannot encode");
         }
+    }
+
+    /** Returns the last value of a key as UTF-8 text, or null if it is absent, null or longer than {@code bytesMax}. */
+    public static @Nullable String lastText(List<Header> headers, String key, int bytesMax) {
+        Bytes last = null;
+        for (Header header : headers) {
+            if (header.key.equals(key)) {
+                last = header.value;
+            }
+        }
+        return last == null || last.size() > bytesMax ? null : last.toUtf8();
     }
 }

@@ -19,6 +19,7 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.Timers;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -255,6 +256,7 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public List<ConsumerRecord> poll(Duration timeout) {
+        var onReceived = clientSettings.tracing().startReceive(groupName());
         long deadlineNanos = System.nanoTime() + Durations.bounded(timeout).toNanos();
         acquirePollLock();
         try {
@@ -272,6 +274,7 @@ public final class DefaultConsumer implements Consumer {
                 boolean suspended = coordinator != null && coordinator.isSuspended();
                 List<ConsumerRecord> records = suspended ? List.of() : assigned.take(settings.pollRecordsMax());
                 if (!records.isEmpty()) {
+                    onReceived.accept(records);
                     lastPolled = new PolledRecords(records);
                     return lastPolled;
                 }
@@ -293,10 +296,29 @@ public final class DefaultConsumer implements Consumer {
     public void forEach(WorkerSettings workers, RecordHandler handler) {
         acquirePollLock();
         try {
-            dispatcher.run(workers, handler, this::markLastPollProcessed, () -> closed, this::throwFailure);
+            dispatcher.run(workers, traced(handler), this::markLastPollProcessed, () -> closed, this::throwFailure);
         } finally {
             pollLock.unlock();
         }
+    }
+
+    private RecordHandler traced(RecordHandler handler) {
+        return record -> {
+            Tracing.Processing span = clientSettings.tracing().startProcess(groupName(), List.of(record), 0);
+            try {
+                handler.handle(record);
+            } catch (Throwable thrown) {
+                span.fail(thrown);
+                throw thrown;
+            } finally {
+                span.close();
+            }
+        };
+    }
+
+    private String groupName() {
+        GroupSettings group = settings.group();
+        return group == null ? "" : group.groupId();
     }
 
     @Override

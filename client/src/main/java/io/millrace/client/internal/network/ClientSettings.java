@@ -5,6 +5,7 @@ import io.millrace.client.common.HostPort;
 import io.millrace.client.common.RetryPolicy;
 import io.millrace.client.common.Transport;
 import io.millrace.client.internal.util.Durations;
+import io.millrace.client.tracing.Tracing;
 import java.time.Duration;
 import java.util.List;
 
@@ -17,7 +18,8 @@ public record ClientSettings(
         Duration metadataMaxAge,
         RetryPolicy retryPolicy,
         String rack,
-        Transport transport) {
+        Transport transport,
+        Tracing tracing) {
     public ClientSettings {
         bootstrap = List.copyOf(bootstrap);
         if (bootstrap.isEmpty()) {

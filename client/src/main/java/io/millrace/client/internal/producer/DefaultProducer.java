@@ -18,6 +18,7 @@ import io.millrace.client.producer.ProducerStats;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendCallback;
 import io.millrace.client.producer.SendResult;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.Transaction;
@@ -99,15 +100,21 @@ public final class DefaultProducer implements Producer {
     }
 
     private void send(ProducerRecord record, SendCallback callback, @Nullable StagedRecords staged) {
-        ProducerRecord intercepted = interceptors.beforeSend(record);
-        SendCallback completion = interceptors.wrap(intercepted, callback);
+        Tracing.Send send = intercept(record, callback);
+        SendCallback completion = send.callback();
         try {
-            accept(intercepted, completion, staged);
+            accept(send.record(), completion, staged);
         } catch (MillraceException e) {
             reject(completion, e);
         } catch (InterruptedException e) {
             reject(completion, ProducerErrors.interrupted(e));
         }
+    }
+
+    /** Runs the interceptors and starts the record's span. */
+    private Tracing.Send intercept(ProducerRecord record, SendCallback callback) {
+        ProducerRecord intercepted = interceptors.beforeSend(record);
+        return clientSettings.tracing().startSend("send", intercepted, interceptors.wrap(intercepted, callback));
     }
 
     /** Fails a record that was not accepted. Earlier records are still written. */
@@ -164,13 +171,12 @@ public final class DefaultProducer implements Producer {
         List<PartitionAccumulator.PendingRecord> batch = new ArrayList<>(records.size());
         long totalBytes = 0;
         for (ProducerRecord record : records) {
-            ProducerRecord intercepted = interceptors.beforeSend(record);
             SendFuture completion = new SendFuture();
+            Tracing.Send send = intercept(record, completion);
             completions.add(completion);
-            long bytes = PartitionAccumulator.bufferBytesOf(intercepted);
+            long bytes = PartitionAccumulator.bufferBytesOf(send.record());
             totalBytes += bytes; // If the cast below overflows, reserve() rejects this total.
-            batch.add(new PartitionAccumulator.PendingRecord(
-                    intercepted, (int) bytes, interceptors.wrap(intercepted, completion)));
+            batch.add(new PartitionAccumulator.PendingRecord(send.record(), (int) bytes, send.callback()));
         }
         try {
             if (closed) {

@@ -10,6 +10,7 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.TransactionalProcessor;
 import io.millrace.client.producer.TransactionalProducer;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.HashMap;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Function;
 import java.util.random.RandomGenerator;
 
 /**
@@ -32,6 +34,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
     private final TransactionalProducer producer;
     private final List<String> topics;
     private final RetryPolicy retryPolicy;
+    private final Function<List<ConsumerRecord>, Tracing.Processing> startSpan;
     private final Timers timers;
     private final RandomGenerator random;
     private final java.util.function.Consumer<DefaultTransactionalProcessor> onClose;
@@ -54,6 +57,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
             TransactionalProducer producer,
             List<String> topics,
             RetryPolicy retryPolicy,
+            Function<List<ConsumerRecord>, Tracing.Processing> startSpan,
             Timers timers,
             RandomGenerator random,
             java.util.function.Consumer<DefaultTransactionalProcessor> onClose) {
@@ -61,6 +65,7 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         this.producer = producer;
         this.topics = topics;
         this.retryPolicy = retryPolicy;
+        this.startSpan = startSpan;
         this.timers = timers;
         this.random = random;
         this.onClose = onClose;
@@ -120,7 +125,15 @@ public final class DefaultTransactionalProcessor implements TransactionalProcess
         try {
             producer.inTransaction(transaction -> {
                 if (!records.isEmpty()) {
-                    handler.process(records, transaction);
+                    Tracing.Processing span = startSpan.apply(records);
+                    try {
+                        handler.process(records, transaction);
+                    } catch (Throwable thrown) {
+                        span.fail(thrown);
+                        throw thrown;
+                    } finally {
+                        span.close();
+                    }
                 }
                 transaction.sendOffsets(offsets, consumer.groupMetadata());
             });

@@ -11,6 +11,7 @@ import io.millrace.client.queue.MessageHandler;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.QueueSubscription;
@@ -58,6 +59,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     final Object lock = new Object();
 
+    private final String group;
     private final QueueSettings settings;
     private final ClientSettings clientSettings;
     private final Executor executor;
@@ -85,12 +87,14 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     private volatile @Nullable MillraceException failure;
 
     DefaultQueueConsumer(
+            String group,
             QueueSettings settings,
             ClientSettings clientSettings,
             QueueConnection.Connector connector,
             Executor executor,
             Timers timers,
             RandomGenerator random) {
+        this.group = group;
         this.settings = settings;
         this.clientSettings = clientSettings;
         this.executor = executor;
@@ -118,7 +122,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                 .addAllTopics(topics)
                 .build();
         QueueConnection.Connector connector = QueueConnection.connector(subscription, clientSettings, caller);
-        return new DefaultQueueConsumer(settings, clientSettings, connector, caller.executor(), timers, random);
+        return new DefaultQueueConsumer(group, settings, clientSettings, connector, caller.executor(), timers, random);
     }
 
     /** Runs the action once this consumer is closed. */
@@ -148,6 +152,18 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     @Override
     public CompletableFuture<List<QueueMessage>> receiveAsync(int messagesMax) {
+        var onReceived = clientSettings.tracing().startReceive(group);
+        CompletableFuture<List<QueueMessage>> result = request(messagesMax);
+        var unused = result.thenAccept(messages -> {
+            if (!messages.isEmpty()) {
+                onReceived.accept(messages.stream().map(QueueMessage::record).toList());
+            }
+        });
+        return result; // Not the dependent stage, because cancelling must withdraw the request.
+    }
+
+    /** Like {@link #receiveAsync}, without a receive span. */
+    CompletableFuture<List<QueueMessage>> request(int messagesMax) {
         if (messagesMax < 1) {
             throw new IllegalArgumentException("messagesMax is " + messagesMax + ", but must be at least 1");
         }
@@ -274,6 +290,10 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         return failure != null
                 ? failure
                 : new MillraceException(ErrorCode.CLOSED, "the queue consumer is closed", Map.of());
+    }
+
+    Tracing.Processing startSpan(QueueMessage message) {
+        return clientSettings.tracing().startProcess(group, List.of(message.record()), message.deliveryCount());
     }
 
     long nanoTime() {

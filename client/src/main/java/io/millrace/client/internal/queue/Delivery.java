@@ -6,6 +6,7 @@ import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.queue.MessageHandler;
 import io.millrace.client.queue.QueueMessage;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.Settlement;
@@ -134,15 +135,19 @@ final class Delivery implements QueueMessage {
             }
             handlerThread = Thread.currentThread();
         }
+        Tracing.Processing span = consumer.startSpan(this);
         try {
             handler.handle(this);
             finishHandler(action(Action.ACKNOWLEDGE, ""));
         } catch (Throwable thrown) {
             finishHandler(action(Action.RELEASE, thrown.toString()));
+            span.fail(thrown);
             LOG.warn("The handler failed on delivery {} of {}", deliveryCount, this, thrown);
             if (thrown instanceof Error error) {
                 throw error;
             }
+        } finally {
+            span.close();
         }
     }
 

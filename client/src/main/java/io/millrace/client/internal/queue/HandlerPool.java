@@ -30,9 +30,7 @@ final class HandlerPool {
         try {
             List<QueueMessage> next;
             do {
-                next = consumer.receiveAsync(1)
-                        .exceptionally(closed -> List.of())
-                        .join();
+                next = consumer.request(1).exceptionally(closed -> List.of()).join();
                 next.forEach(message -> ((Delivery) message).runHandler(handler));
             } while (!next.isEmpty());
         } catch (Throwable thrown) {

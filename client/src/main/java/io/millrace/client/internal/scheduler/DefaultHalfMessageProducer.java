@@ -10,6 +10,7 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.client.scheduler.ScheduledMessage;
 import io.millrace.client.scheduler.Scheduler;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.v1.CommitMessageRequest;
 import io.millrace.protocol.v1.PollMessageChecksRequest;
 import io.millrace.protocol.v1.PollMessageChecksResponse;
@@ -39,6 +40,7 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
     private final Scheduler scheduler;
     private final RetryingCaller caller;
     private final Timers timers;
+    private final Tracing tracing;
     private final RetryingCaller.Request<PollMessageChecksRequest, PollMessageChecksResponse> poll;
     /** Held while a check runs. It is fair, so that closing does not wait for the following checks. */
     private final ReentrantLock checking = new ReentrantLock(true);
@@ -58,6 +60,7 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
         this.scheduler = scheduler;
         this.caller = caller;
         this.timers = timers;
+        this.tracing = settings.tracing();
         // The call has time for only one full attempt, so that its retries end soon after the producer is closed.
         Duration timeout = settings.attemptTimeout().plus(POLL_WAIT);
         this.poll = new RetryingCaller.Request<>(
@@ -82,11 +85,13 @@ final class DefaultHalfMessageProducer implements HalfMessageProducer {
             throw new IllegalArgumentException(
                     "The record has the topic " + record.topic() + ", but the producer has " + template.getTopic());
         }
+        TracedRecords traced = new TracedRecords(tracing, "prepare");
         PrepareMessageRequest.Builder request = template.toBuilder()
-                .setRecord(SchedulerConversions.toProto(record))
+                .setRecord(traced.add(record))
                 .setRequestId(UUID.randomUUID().toString());
         Optional.ofNullable(record.partition()).ifPresent(request::setPartition);
-        return Futures.await(caller.read(SchedulerServiceGrpc.getPrepareMessageMethod(), request.build()))
+        return Futures.await(
+                        traced.endAfter(caller.read(SchedulerServiceGrpc.getPrepareMessageMethod(), request.build())))
                 .getId();
     }
 

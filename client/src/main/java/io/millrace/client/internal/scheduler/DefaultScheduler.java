@@ -73,12 +73,13 @@ public final class DefaultScheduler implements Scheduler {
         ScheduleMessagesRequest.Builder request = ScheduleMessagesRequest.newBuilder()
                 .setTopic(topics.get(0))
                 .setRequestId(UUID.randomUUID().toString());
+        TracedRecords traced = new TracedRecords(settings.tracing(), "schedule");
         for (ProducerRecord record : records) {
-            DelayedMessage.Builder message = time.toBuilder().setRecord(SchedulerConversions.toProto(record));
+            DelayedMessage.Builder message = time.toBuilder().setRecord(traced.add(record));
             Optional.ofNullable(record.partition()).ifPresent(message::setPartition);
             request.addMessages(message);
         }
-        return caller.read(SchedulerServiceGrpc.getScheduleMessagesMethod(), request.build())
+        return traced.endAfter(caller.read(SchedulerServiceGrpc.getScheduleMessagesMethod(), request.build()))
                 .thenApply(response -> response.getReceiptsList().stream()
                         .map(receipt -> new ScheduleReceipt(
                                 receipt.getId(), Instant.ofEpochMilli(receipt.getDeliverAtMillis())))

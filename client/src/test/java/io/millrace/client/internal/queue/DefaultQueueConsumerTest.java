@@ -16,6 +16,7 @@ import io.millrace.client.queue.MessageHandler;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.tracing.Tracing;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.QueueSubscribed;
@@ -57,7 +58,8 @@ class DefaultQueueConsumerTest {
             SECOND,
             RetryPolicy.DEFAULT,
             "",
-            Transport.GRPC);
+            Transport.GRPC,
+            Tracing.NONE);
 
     private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
     private final ManualTimers timers = new ManualTimers();
@@ -253,7 +255,8 @@ class DefaultQueueConsumerTest {
             stream = new FakeStream(onResponse);
             return CompletableFuture.completedFuture(stream);
         };
-        QueueConsumer queue = new DefaultQueueConsumer(settings, CLIENT, connector, tasks::add, timers, new Random(1));
+        QueueConsumer queue =
+                new DefaultQueueConsumer("group", settings, CLIENT, connector, tasks::add, timers, new Random(1));
         runTasks();
         return queue;
     }
