@@ -3,6 +3,7 @@ package io.millrace.partition.replica;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.log.CompactedLogSummary;
+import io.millrace.partition.raft.log.RecentFsyncs;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Role;
@@ -216,6 +217,11 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica, R
             throw new IllegalStateException("the log is not open");
         }
         return value;
+    }
+
+    @Override
+    public RecentFsyncs recentFsyncs() {
+        return log().recentFsyncs();
     }
 
     @Override

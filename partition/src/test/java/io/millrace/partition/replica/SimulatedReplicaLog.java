@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.raft.log.RecentFsyncs;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.CachedLog;
@@ -94,6 +95,11 @@ public final class SimulatedReplicaLog implements ReplicaLog {
     @Override
     public CompletionStage<Long> nextOffsetAt(long index) {
         return log.nextOffsetAt(index);
+    }
+
+    @Override
+    public RecentFsyncs recentFsyncs() {
+        return new RecentFsyncs();
     }
 
     @Override

@@ -56,6 +56,8 @@ public final class SegmentedLog implements Closeable {
     private final AtomicBoolean modifying = new AtomicBoolean();
 
     private volatile LogView view;
+
+    private final RecentFsyncs recentFsyncs = new RecentFsyncs();
     private volatile boolean closed;
     private volatile @Nullable Throwable failure;
 
@@ -210,6 +212,11 @@ public final class SegmentedLog implements Closeable {
         LogView current = view;
         modify(this::doFlush);
         return current.last();
+    }
+
+    /** Returns the times of the latest fsyncs, which the log's writer records. */
+    public RecentFsyncs recentFsyncs() {
+        return recentFsyncs;
     }
 
     /**

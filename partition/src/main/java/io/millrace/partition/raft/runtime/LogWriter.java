@@ -372,7 +372,9 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         try {
             long startNanos = System.nanoTime();
             LogPosition last = open.flush();
-            fsyncNanos.accept(System.nanoTime() - startNanos);
+            long durationNanos = System.nanoTime() - startNanos;
+            fsyncNanos.accept(durationNanos);
+            open.recentFsyncs().add(last.index(), startNanos, durationNanos);
             mustFsync = false;
             timers.cancel(FsyncTimeout.INSTANCE);
             if (timers.isTimerActive(MarkerTimeout.INSTANCE)) {

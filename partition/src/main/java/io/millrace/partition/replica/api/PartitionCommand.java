@@ -26,6 +26,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param hashes the {@link ContentHashes} of the records; empty if content deduplication is off
      * @param transactionNumber the coordinator's number for the transaction of transactional batches, otherwise 0. A
      *     marker is sent as a single control batch, which contains its number.
+     * @param timed whether the reply should have {@link WriteTimings}
      */
     record Produce(
             long requestId,
@@ -33,8 +34,19 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             int recordCount,
             Payload hashes,
             long transactionNumber,
+            boolean timed,
             ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
+        public Produce(
+                long requestId,
+                Payload batches,
+                int recordCount,
+                Payload hashes,
+                long transactionNumber,
+                ActorRef<PartitionReply> replyTo) {
+            this(requestId, batches, recordCount, hashes, transactionNumber, false, replyTo);
+        }
+
         public Produce(
                 long requestId, Payload batches, int recordCount, Payload hashes, ActorRef<PartitionReply> replyTo) {
             this(requestId, batches, recordCount, hashes, 0, replyTo);

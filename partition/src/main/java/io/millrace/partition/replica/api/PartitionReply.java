@@ -25,12 +25,23 @@ public sealed interface PartitionReply {
      * @param repeated whether an earlier request wrote the records, so that this one wrote nothing
      * @param duplicates the records that were not written, by index in the request, each with the offset of the
      *     identical record
+     * @param timings present if the request was timed and wrote records
      */
     record Produced(
-            long requestId, long baseOffset, int recordCount, boolean repeated, List<DuplicateRecord> duplicates)
+            long requestId,
+            long baseOffset,
+            int recordCount,
+            boolean repeated,
+            List<DuplicateRecord> duplicates,
+            Optional<WriteTimings> timings)
             implements PartitionReply {
         public Produced {
             duplicates = List.copyOf(duplicates);
+        }
+
+        public Produced(
+                long requestId, long baseOffset, int recordCount, boolean repeated, List<DuplicateRecord> duplicates) {
+            this(requestId, baseOffset, recordCount, repeated, duplicates, Optional.empty());
         }
 
         public Produced(long requestId, long baseOffset, int recordCount, boolean repeated) {

@@ -33,6 +33,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String PRODUCE = "p";
     private static final String PRODUCE_HASHED = "ph";
     private static final String PRODUCE_IN_TRANSACTION = "pt";
+    private static final String PRODUCE_TIMED = "pw";
     private static final String DESCRIBE_PRODUCERS = "dp";
     private static final String PRODUCERS = "rdp";
     private static final String FETCH = "f2";
@@ -44,6 +45,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String TRANSFER = "t";
     private static final String PRODUCED = "rp2";
     private static final String PRODUCED_WITH_DUPLICATES = "rp3";
+    private static final String PRODUCED_WITH_TIMINGS = "rp4";
     private static final String SEQUENCE_REJECTED = "rs";
     private static final String FETCHED = "rf";
     private static final String OFFSETS = "ro2";
@@ -75,6 +77,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         if (message instanceof PeerMessage) {
             return PEER;
         } else if (message instanceof PartitionCommand.Produce produce) {
+            if (produce.timed()) {
+                return PRODUCE_TIMED;
+            }
             String plain = produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
             return produce.transactionNumber() == 0 ? plain : PRODUCE_IN_TRANSACTION;
         } else if (message instanceof PartitionCommand.DescribeProducers) {
@@ -86,6 +91,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (message instanceof PartitionCommand.CancelFetch) {
             return CANCEL_FETCH;
         } else if (message instanceof PartitionReply.Produced produced) {
+            if (produced.timings().isPresent()) {
+                return PRODUCED_WITH_TIMINGS;
+            }
             return produced.duplicates().isEmpty() ? PRODUCED : PRODUCED_WITH_DUPLICATES;
         } else if (message instanceof PartitionReply.SequenceRejected) {
             return SEQUENCE_REJECTED;
@@ -181,10 +189,11 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(produce.requestId()).putInt(produce.recordCount());
             putRef(to, produce.replyTo());
             LengthPrefixed.putPayload(to, produce.batches());
-            if (produce.hashes().sizeBytes() > 0 || produce.transactionNumber() != 0) {
+            boolean allFields = produce.timed() || produce.transactionNumber() != 0;
+            if (allFields || produce.hashes().sizeBytes() > 0) {
                 LengthPrefixed.putPayload(to, produce.hashes());
             }
-            if (produce.transactionNumber() != 0) {
+            if (allFields) {
                 to.putLong(produce.transactionNumber());
             }
         } else if (message instanceof PartitionCommand.DescribeProducers describe) {
@@ -202,9 +211,13 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (message instanceof PartitionReply.Produced produced) {
             to.putLong(produced.requestId()).putLong(produced.baseOffset()).putInt(produced.recordCount());
             to.put((byte) (produced.repeated() ? 1 : 0));
-            if (!produced.duplicates().isEmpty()) {
+            if (!produced.duplicates().isEmpty() || produced.timings().isPresent()) {
                 ProducerWireFormat.putDuplicates(to, produced.duplicates());
             }
+            produced.timings().ifPresent(timings -> to.putLong(timings.proposedEpochNanos())
+                    .putLong(timings.commitNanos())
+                    .putLong(timings.fsyncDelayNanos())
+                    .putLong(timings.fsyncNanos()));
         } else if (message instanceof PartitionReply.SequenceRejected refused) {
             to.putLong(refused.requestId());
             ProducerWireFormat.putProducerBatch(to, refused.batch());
@@ -295,13 +308,14 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         }
         long id = from.getLong();
         switch (manifest) {
-            case PRODUCE, PRODUCE_HASHED, PRODUCE_IN_TRANSACTION -> {
+            case PRODUCE, PRODUCE_HASHED, PRODUCE_IN_TRANSACTION, PRODUCE_TIMED -> {
                 int records = from.getInt();
                 ActorRef<PartitionReply> replyTo = getRef(from);
                 Payload batches = LengthPrefixed.getPayload(from);
                 Payload hashes = manifest.equals(PRODUCE) ? Payload.EMPTY : LengthPrefixed.getPayload(from);
-                long number = manifest.equals(PRODUCE_IN_TRANSACTION) ? from.getLong() : 0;
-                return new PartitionCommand.Produce(id, batches, records, hashes, number, replyTo);
+                boolean timed = manifest.equals(PRODUCE_TIMED);
+                long number = timed || manifest.equals(PRODUCE_IN_TRANSACTION) ? from.getLong() : 0;
+                return new PartitionCommand.Produce(id, batches, records, hashes, number, timed, replyTo);
             }
             case DESCRIBE_PRODUCERS -> {
                 return new PartitionCommand.DescribeProducers(id, getRef(from));
@@ -338,6 +352,15 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case PRODUCED_WITH_DUPLICATES -> {
                 return new PartitionReply.Produced(
                         id, from.getLong(), from.getInt(), from.get() != 0, ProducerWireFormat.getDuplicates(from));
+            }
+            case PRODUCED_WITH_TIMINGS -> {
+                return new PartitionReply.Produced(
+                        id,
+                        from.getLong(),
+                        from.getInt(),
+                        from.get() != 0,
+                        ProducerWireFormat.getDuplicates(from),
+                        Optional.of(new WriteTimings(from.getLong(), from.getLong(), from.getLong(), from.getLong())));
             }
             case SEQUENCE_REJECTED -> {
                 return new PartitionReply.SequenceRejected(

@@ -57,6 +57,11 @@ final class ProposalBatcher {
         void onRejected(Produce request, SequenceVerdict reason);
     }
 
+    /** Receives a committed request, with the index of its entry and the time of its proposal. */
+    interface CommitListener {
+        void onCommitted(AssignedRequest request, long index, long proposedNanos);
+    }
+
     /** A request that arrived before an earlier batch of the same producer, and the round in which it arrived. */
     private record OutOfOrderRequest(Produce request, SequenceVerdict reason, long round) {}
 
@@ -282,11 +287,13 @@ final class ProposalBatcher {
     }
 
     /** Removes the requests of all proposals committed up to this index, in order. */
-    void onCommitted(long index, Consumer<AssignedRequest> action) {
+    void onCommitted(long index, CommitListener listener) {
         while (!inflight.isEmpty() && inflight.peekFirst().index > 0 && inflight.peekFirst().index <= index) {
             Inflight done = inflight.removeFirst();
             commitLatencyNanos.accept(clockNanos.getAsLong() - done.proposedNanos);
-            remove(done).forEach(action);
+            for (AssignedRequest request : remove(done)) {
+                listener.onCommitted(request, done.index, done.proposedNanos);
+            }
         }
     }
 

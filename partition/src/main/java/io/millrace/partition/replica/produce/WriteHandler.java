@@ -7,6 +7,7 @@ import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.WriteVerdict;
+import io.millrace.partition.raft.log.RecentFsyncs;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
@@ -18,9 +19,12 @@ import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.ProposalCounters;
+import io.millrace.partition.replica.api.WriteTimings;
 import io.millrace.partition.replica.produce.ProposalBatcher.AssignedRequest;
 import io.millrace.partition.replica.produce.ProposalBatcher.Proposal;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +55,9 @@ public final class WriteHandler {
          * Returns whether the log has too much unflushed data. If so, {@link #propose} is called once it has caught up.
          */
         boolean isLogBehind();
+
+        /** Returns the times of the log's latest fsyncs. */
+        RecentFsyncs recentFsyncs();
 
         OptionalInt leader();
 
@@ -238,7 +245,7 @@ public final class WriteHandler {
 
         @Override
         public void onCompleted(AssignedRequest request) {
-            respondProduced(request);
+            respondProduced(request, Optional.empty());
         }
 
         @Override
@@ -271,7 +278,7 @@ public final class WriteHandler {
     }
 
     public void onCommitted(long index) {
-        proposals.onCommitted(index, WriteHandler::respondProduced);
+        proposals.onCommitted(index, this::respondCommitted);
     }
 
     /** @param voters the number of in-sync voters, including this replica */
@@ -302,7 +309,23 @@ public final class WriteHandler {
 
     // Responses
 
-    private static void respondProduced(AssignedRequest assigned) {
+    private void respondCommitted(AssignedRequest assigned, long index, long proposedNanos) {
+        // A duplicate only waited for the proposal of another request.
+        boolean timed = assigned.request().timed() && !assigned.repeated() && assigned.baseOffset() >= 0;
+        respondProduced(assigned, timed ? Optional.of(timings(index, proposedNanos)) : Optional.empty());
+    }
+
+    private WriteTimings timings(long index, long proposedNanos) {
+        Optional<RecentFsyncs.Fsync> fsync = replica.recentFsyncs().of(index, proposedNanos);
+        long commitNanos = System.nanoTime() - proposedNanos;
+        return new WriteTimings(
+                ChronoUnit.NANOS.between(Instant.EPOCH, Instant.now()) - commitNanos,
+                commitNanos,
+                fsync.map(found -> found.startNanos() - proposedNanos).orElse(0L),
+                fsync.map(RecentFsyncs.Fsync::durationNanos).orElse(WriteTimings.NO_FSYNC));
+    }
+
+    private static void respondProduced(AssignedRequest assigned, Optional<WriteTimings> timings) {
         Produce request = assigned.request();
         request.replyTo()
                 .tell(new PartitionReply.Produced(
@@ -310,7 +333,8 @@ public final class WriteHandler {
                         assigned.baseOffset(),
                         request.recordCount(),
                         assigned.repeated(),
-                        assigned.duplicates()));
+                        assigned.duplicates(),
+                        timings));
     }
 
     private static void respondOutcomeUnknown(AssignedRequest assigned) {

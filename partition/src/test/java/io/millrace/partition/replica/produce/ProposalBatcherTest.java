@@ -76,7 +76,7 @@ class ProposalBatcherTest {
     }
 
     private void commitAll() {
-        proposals.onCommitted(index, this::recordResponse);
+        proposals.onCommitted(index, (request, entry, proposedNanos) -> recordResponse(request));
     }
 
     private void recordResponse(AssignedRequest assigned) {

@@ -5,6 +5,7 @@ import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.LogClosedException;
+import io.millrace.partition.raft.log.RecentFsyncs;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SnapshotBuilder;
 import io.millrace.partition.raft.log.segment.OffsetReader;
@@ -343,6 +344,11 @@ public final class CachedLog implements ReplicaLog {
                     }
                 },
                 backgroundExecutor);
+    }
+
+    @Override
+    public RecentFsyncs recentFsyncs() {
+        return log.recentFsyncs();
     }
 
     @Override

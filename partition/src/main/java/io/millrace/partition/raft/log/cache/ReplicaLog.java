@@ -2,6 +2,7 @@ package io.millrace.partition.raft.log.cache;
 
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.partition.raft.log.RecentFsyncs;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.model.Entry;
@@ -94,6 +95,9 @@ public interface ReplicaLog {
      * followers until it ran out of memory.
      */
     boolean isBehind();
+
+    /** Returns the times of the log's latest fsyncs. */
+    RecentFsyncs recentFsyncs();
 
     /** Returns the index of the first entry, or of the next one if the log is empty. */
     long firstIndex();
