@@ -6,7 +6,7 @@
   <property scope="context" name="broker" value="?"/>
   <appender name="CONSOLE" class="ch.qos.logback.core.ConsoleAppender">
     <encoder>
-      <pattern>%d{HH:mm:ss.SSS} %-5level [broker %property{broker}] %logger{0} %msg%n</pattern>
+      <pattern>%d{HH:mm:ss.SSS} %-5level [broker %property{broker}] %logger{0} %msg%replace( trace_id=%X{trace_id}){' trace_id=$', ''}%n</pattern>
     </encoder>
   </appender>
   <root level="INFO">

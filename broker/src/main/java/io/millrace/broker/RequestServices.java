@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
@@ -34,11 +35,13 @@ import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerGauges;
 import io.millrace.broker.observability.metrics.RequestMeters;
+import io.millrace.broker.observability.tracing.OpenTelemetryWriteTracer;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.ReplicaInspector;
 import io.millrace.broker.routing.RequestRouter;
+import io.millrace.broker.routing.WriteTracer;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.authentication.ClusterAuthenticator;
 import io.millrace.broker.security.quota.QuotaMetrics;
@@ -201,7 +204,18 @@ final class RequestServices {
                 SharedState::monotonicMillis,
                 () -> liveSettings.get().clientListener().pendingBytesMax(),
                 () -> liveSettings.get().clientListener().pendingRequestsMax(),
-                resources.metrics().requests());
+                resources.metrics().requests(),
+                startTracer());
+    }
+
+    private WriteTracer startTracer() {
+        if (!settings.tracing().enabled()) {
+            return WriteTracer.NONE;
+        }
+        var tracer = OpenTelemetryWriteTracer.exporting(settings, ErrorDescriptions::reasonName);
+        CoordinatedShutdown.get(context.getSystem())
+                .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "export-spans", tracer::shutDown);
+        return tracer;
     }
 
     private void startOrphanCheck(

@@ -69,6 +69,7 @@ final class AkkaOverlay {
                 s.groupInitialRebalanceDelay(),
                 s.transactions(),
                 s.scheduling(),
+                s.tracing(),
                 s.leaderBalance(),
                 s.followerRead(),
                 s.metricsTopicsMax(),

@@ -73,6 +73,7 @@ public record BrokerSettings(
         Duration groupInitialRebalanceDelay,
         Transactions transactions,
         Scheduling scheduling,
+        TraceExport tracing,
         LeaderBalance leaderBalance,
         boolean followerRead,
         int metricsTopicsMax,
@@ -121,6 +122,15 @@ public record BrokerSettings(
 
     /** The settings under {@code millrace.scheduler}. */
     public record Scheduling(int pendingMax, Duration cleanupInterval) {}
+
+    /** The settings under {@code millrace.tracing}. */
+    public record TraceExport(
+            boolean enabled,
+            String endpoint,
+            String serviceName,
+            Duration interval,
+            int queuedSpansMax,
+            int recordsPerWriteMax) {}
 
     /** The format of log lines. */
     public enum LogFormat {

@@ -16,6 +16,8 @@ import io.millrace.partition.replica.compaction.CompactionScheduler;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
+import java.net.URI;
+import java.net.URISyntaxException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -121,6 +123,7 @@ final class SettingsReader {
                         config.intBetween("scheduler.max-pending", 1, 100_000_000),
                         config.durationBetween(
                                 "scheduler.cleanup-interval", Duration.ofMillis(100), Duration.ofHours(1))),
+                tracing(),
                 leaderBalance(),
                 config.flag("follower-read"),
                 config.intBetween("metrics.topics-max", 0, 100_000),
@@ -136,6 +139,29 @@ final class SettingsReader {
                 ConfigFactory.empty());
         network.checkPortsDiffer(settings.listenAddresses());
         return settings;
+    }
+
+    private BrokerSettings.TraceExport tracing() {
+        String endpoint = config.string("tracing.endpoint");
+        config.check(
+                isHttpUrl(endpoint),
+                "tracing.endpoint",
+                "must be an http or https URL, such as http://localhost:4318/v1/traces");
+        return new BrokerSettings.TraceExport(
+                config.flag("tracing.enabled"),
+                endpoint,
+                config.string("tracing.service-name"),
+                config.durationBetween("tracing.export-interval", Duration.ofMillis(10), Duration.ofMinutes(1)),
+                config.intBetween("tracing.max-queued-spans", 16, 1_000_000),
+                config.intBetween("tracing.max-records-per-write", 1, 1_000));
+    }
+
+    private static boolean isHttpUrl(String text) {
+        try {
+            return text.matches("https?://.+") && new URI(text).getHost() != null;
+        } catch (URISyntaxException e) {
+            return false;
+        }
     }
 
     private int quorumSize() {

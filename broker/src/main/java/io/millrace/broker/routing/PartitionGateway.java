@@ -19,6 +19,7 @@ public final class PartitionGateway {
     private final LongSupplier pendingBytesMax;
     private final IntSupplier pendingRequestsMax;
     private final RequestListener listener;
+    private final WriteTracer tracer;
     private final AtomicLong pendingBytes = new AtomicLong();
     /**
      * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
@@ -39,11 +40,23 @@ public final class PartitionGateway {
             LongSupplier pendingBytesMax,
             IntSupplier pendingRequestsMax,
             RequestListener listener) {
+        this(routers, clockMillis, pendingBytesMax, pendingRequestsMax, listener, WriteTracer.NONE);
+    }
+
+    /** Creates a gateway that traces writes. */
+    public PartitionGateway(
+            List<ActorRef<RequestRouter.Command>> routers,
+            LongSupplier clockMillis,
+            LongSupplier pendingBytesMax,
+            IntSupplier pendingRequestsMax,
+            RequestListener listener,
+            WriteTracer tracer) {
         this.routers = List.copyOf(routers);
         this.clockMillis = clockMillis;
         this.pendingBytesMax = pendingBytesMax;
         this.pendingRequestsMax = pendingRequestsMax;
         this.listener = listener;
+        this.tracer = tracer;
     }
 
     /** Returns the current time on the clock that deadlines use. */
@@ -62,6 +75,19 @@ public final class PartitionGateway {
      *     partition, instead of following the leader
      */
     public PartitionCall send(
+            PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
+        if (request instanceof PartitionRequest.Produce write) {
+            WriteTracer.Trace trace = tracer.start(target, write);
+            if (trace != null) {
+                PartitionCall call = admit(target, write.withTimings(), deadlineMillis, requiredLeader);
+                var unused = call.response().whenComplete(trace::end);
+                return call;
+            }
+        }
+        return admit(target, request, deadlineMillis, requiredLeader);
+    }
+
+    private PartitionCall admit(
             PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
         ActorRef<RequestRouter.Command> router =
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));

@@ -39,9 +39,14 @@ public sealed interface PartitionRequest {
      *
      * @param hashes the records' hashes, as in {@link PartitionCommand.Produce}
      * @param transactionNumber as in {@link PartitionCommand.Produce}
+     * @param timed as in {@link PartitionCommand.Produce}
      */
-    record Produce(Payload batches, int recordCount, Payload hashes, long transactionNumber)
+    record Produce(Payload batches, int recordCount, Payload hashes, long transactionNumber, boolean timed)
             implements PartitionRequest {
+        public Produce(Payload batches, int recordCount, Payload hashes, long transactionNumber) {
+            this(batches, recordCount, hashes, transactionNumber, false);
+        }
+
         public Produce(Payload batches, int recordCount, Payload hashes) {
             this(batches, recordCount, hashes, 0);
         }
@@ -52,7 +57,13 @@ public sealed interface PartitionRequest {
 
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
-            return new PartitionCommand.Produce(requestId, batches, recordCount, hashes, transactionNumber, replyTo);
+            return new PartitionCommand.Produce(
+                    requestId, batches, recordCount, hashes, transactionNumber, timed, replyTo);
+        }
+
+        /** Returns a copy whose response has the leader's timings. */
+        public Produce withTimings() {
+            return new Produce(batches, recordCount, hashes, transactionNumber, true);
         }
 
         @Override

@@ -55,6 +55,11 @@ public final class ErrorDescriptions {
         }
     }
 
+    /** Returns the name of an error's reason, such as NO_LEADER. */
+    public static String reasonName(ApiError error) {
+        return describe(error).reason().name();
+    }
+
     public static ErrorDescription describe(ApiError apiError) {
         if (apiError instanceof ApiError.MessagesRejected f) {
             return describe(f.first());

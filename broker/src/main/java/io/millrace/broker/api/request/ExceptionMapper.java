@@ -44,7 +44,7 @@ public final class ExceptionMapper {
                     .RequestTimedOut(); // The caller is gone, so this error is neither delivered nor counted.
         }
         ApiError error = classify(thrown);
-        errorListener.accept(ErrorDescriptions.describe(error).reason().name());
+        errorListener.accept(ErrorDescriptions.reasonName(error));
         return error;
     }
 

@@ -9,6 +9,7 @@ import io.millrace.partition.raft.routing.ReplicaId;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -16,7 +17,7 @@ import org.slf4j.event.KeyValuePair;
 
 /**
  * A Logback encoder that writes one JSON object per line. The fields are time, level, logger, thread, broker and
- * message, plus partition, term and error where they are known.
+ * message, plus partition, term, trace_id, span_id and error where they are known.
  *
  * <p>The partition comes from the first message argument that is a replica id, so callers need not pass it twice. Any
  * other fields are the event's key-value pairs.
@@ -81,6 +82,9 @@ final class JsonLinesEncoder extends EncoderBase<ILoggingEvent> {
             fields.put("partition", id.topic() + "-" + id.partition());
             fields.put("topic", id.topic());
         });
+        for (String key : List.of("trace_id", "span_id")) {
+            Optional.ofNullable(event.getMDCPropertyMap().get(key)).ifPresent(id -> fields.put(key, id));
+        }
         if (event.getKeyValuePairs() != null) {
             for (KeyValuePair pair : event.getKeyValuePairs()) {
                 fields.put(pair.key, pair.value == null ? "null" : pair.value);

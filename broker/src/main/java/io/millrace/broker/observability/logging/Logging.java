@@ -34,6 +34,7 @@ public final class Logging {
         // Otherwise the broker is embedded in an application with its own logging backend.
         if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
             configure(settings, context);
+            OpenTelemetryLog.install();
         }
     }
 
@@ -76,7 +77,8 @@ public final class Logging {
 
     private static void addFileAppender(Path file, LoggerContext context, Encoder<ILoggingEvent> encoder) {
         if (encoder instanceof PatternLayoutEncoder text) {
-            text.setPattern("%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level [broker %property{broker}] %logger{0} %msg%n");
+            text.setPattern("%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level [broker %property{broker}] %logger{0} %msg"
+                    + "%replace( trace_id=%X{trace_id}){' trace_id=$', ''}%n");
         }
         Appender<ILoggingEvent> appender =
                 rolling(file, FILE_BYTES_MAX, ALL_FILES_BYTES_MAX, context, started(encoder, context));

@@ -11,6 +11,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.nio.charset.StandardCharsets;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
@@ -47,6 +48,14 @@ class JsonLinesEncoderTest {
         assertThat(line.path("message").asText()).contains("orders").endsWith("is LEADER");
         assertThat(java.time.Instant.parse(line.path("time").asText())).isNotNull();
         assertThat(line.has("error")).isFalse();
+    }
+
+    @Test
+    void lineContainsTheTraceId() throws Exception {
+        LoggingEvent event = event("hello", null);
+        event.setMDCPropertyMap(Map.of("trace_id", "4bf9"));
+
+        assertThat(read(event).path("trace_id").asText()).isEqualTo("4bf9");
     }
 
     @Test

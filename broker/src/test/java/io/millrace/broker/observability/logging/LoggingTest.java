@@ -81,6 +81,11 @@ class LoggingTest {
 
         assertThat(line(console)).endsWith(" INFO  [broker 1] LoggingTest hello\n");
         assertThat(Files.readString(file)).endsWith(" INFO  [broker 1] LoggingTest hello\n");
+
+        context.getMDCAdapter().put("trace_id", "4bf9");
+        logger.info("hello");
+        assertThat(line(console)).endsWith(" hello trace_id=4bf9\n");
+        assertThat(Files.readString(file)).endsWith(" hello trace_id=4bf9\n");
     }
 
     private String line(ConsoleAppender<ILoggingEvent> console) {
