@@ -18,6 +18,19 @@
       <groupId>io.millrace</groupId>
       <artifactId>millrace-client</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-sdk</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-exporter-otlp</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-exporter-sender-jdk</artifactId>
+      <scope>runtime</scope>
+    </dependency>
     <!-- For JsonSerde. Jackson is an optional dependency of the client. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
