@@ -12,6 +12,7 @@ import io.opentelemetry.sdk.OpenTelemetrySdk;
 import io.opentelemetry.sdk.resources.Resource;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
 import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
+import io.opentelemetry.sdk.trace.export.SpanExporter;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -55,13 +56,14 @@ public final class TracingSample {
     }
 
     private static OpenTelemetrySdk openTelemetry() {
-        var provider = SdkTracerProvider.builder()
-                .addResource(Resource.builder().put("service.name", "shop").build());
         String endpoint = System.getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT");
-        if (endpoint != null) {
-            var exporter = OtlpHttpSpanExporter.builder().setEndpoint(endpoint).build();
-            provider.addSpanProcessor(BatchSpanProcessor.builder(exporter).build());
-        }
-        return OpenTelemetrySdk.builder().setTracerProvider(provider.build()).build();
+        SpanExporter exporter = endpoint == null
+                ? SpanExporter.composite() // discards the spans
+                : OtlpHttpSpanExporter.builder().setEndpoint(endpoint).build();
+        SdkTracerProvider provider = SdkTracerProvider.builder()
+                .addResource(Resource.builder().put("service.name", "shop").build())
+                .addSpanProcessor(BatchSpanProcessor.builder(exporter).build())
+                .build();
+        return OpenTelemetrySdk.builder().setTracerProvider(provider).build();
     }
 }

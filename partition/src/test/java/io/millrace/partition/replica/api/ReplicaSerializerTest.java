@@ -202,7 +202,8 @@ class ReplicaSerializerTest {
                 .distinct()
                 .toList();
         assertThat(String.join(" ", manifests))
-                .isEqualTo("O p ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx P");
+                .isEqualTo(
+                        "O p pw rp4 ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx P");
     }
 
     @Test
