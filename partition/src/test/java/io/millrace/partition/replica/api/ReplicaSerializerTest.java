@@ -112,6 +112,8 @@ class ReplicaSerializerTest {
         List<Object> all = new java.util.ArrayList<>(List.of(
                 ReplicaMessage.Open.INSTANCE,
                 new PartitionCommand.Produce(1, payload, 3, replies.getRef()),
+                new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 0, true, replies.getRef()),
+                new PartitionReply.Produced(1, 2, 3, false, List.of(), Optional.of(new WriteTimings(4, 5, 6, 7))),
                 new PartitionCommand.Produce(1, payload, 3, Payload.wrap(new byte[48]), replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, false), replies.getRef()),
@@ -200,7 +202,8 @@ class ReplicaSerializerTest {
                 .distinct()
                 .toList();
         assertThat(String.join(" ", manifests))
-                .isEqualTo("O p ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx P");
+                .isEqualTo(
+                        "O p pw rp4 ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx P");
     }
 
     @Test
