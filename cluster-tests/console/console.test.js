@@ -73,6 +73,12 @@ const search = fields => fill(fields).then(() => click('Search'));
 const logIn = (User, Password) => fill({ User, Password }).then(() => page.keyboard.press('Enter'));
 const logInAsAdmin = () => logIn('admin', read('security/admin.password')).then(() => see('User:admin'));
 
+/** Repeats a step twice a second until the expectation is met, or fails with it. */
+async function repeatUntil(expectation, step) {
+  const met = expectation.then(() => true);
+  do await step(); while (!await Promise.race([met, page.waitForTimeout(500)]));
+}
+
 /** Runs the steps in another browser profile. */
 async function on(other, steps) {
   const own = page;
@@ -266,8 +272,9 @@ test('a user has only the rights of its ACLs, and loses its session with its acc
 test('operations show their plan first', async () => {
   await follow('Operations');
   await click('Rebalance replicas');
-  await click('Preview');
-  await see('Plan:');
+  // The controller refuses until it has load reports on the new topics.
+  const preview = page.getByRole('button', { name: 'Preview' });
+  await repeatUntil(see('Plan:'), () => preview.evaluateAll(buttons => buttons[0]?.click()));
   await click('Close');
   await click('Drain', row('Broker 3'));
   await click('Preview');
@@ -277,7 +284,8 @@ test('operations show their plan first', async () => {
 test('the overview draws the traffic, and the theme is remembered', async () => {
   await page.getByRole('link', { name: 'Overview' }).click();
   await see('3 of 3');
-  await Promise.all([see(/^[1-9]|^0\.\d/, region('Records per second')), produce(2, Array(100).fill('x'))]);
+  await repeatUntil(see(/^[1-9]/, region('Records per second').getByRole('row').filter({ hasText: 'Produced' })),
+    async () => produce(2, Array(100).fill('x')));
   await click('Theme');
   await page.reload();
   assert.equal(await page.evaluate(() => getComputedStyle(document.body).colorScheme), 'dark');

@@ -115,8 +115,8 @@ export function Table({ rows, columns, id, empty, search, tools }) {
           </th>`)}
         </tr></thead>
         <tbody>${shown.map(row => html`
-          <tr key=${id?.(row)}>${columns.map(([, value, render = plain], index) => html`
-            <td class=${classes[index]}>${render(value(row), row)}</td>`)}
+          <tr key=${id?.(row)}>${columns.map(([title, value, render = plain], index) => html`
+            <td class=${classes[index]}>${title ? render(value(row), row) : value(row)}</td>`)}
           </tr>`)}
         </tbody>
       </table></div>`}

@@ -5,6 +5,7 @@ import { Card, Facts, html, loaded, Page, Warnings } from '../ui.js';
 
 /** These have enough contrast in both themes. */
 const COLORS = ['#15a0b8', '#e8850c'];
+const POWERS_OF_TWO = Array.from({ length: 44 }, (_, i) => 2 ** i);
 const AXIS = { stroke: '#7d8896', grid: { stroke: '#7d889628', width: 1 }, ticks: { show: false } };
 
 export const Overview = ({ status }) => html`
@@ -23,7 +24,7 @@ export const Overview = ({ status }) => html`
       <div class="charts">
         <${Chart} title="Records per second" history=${history} format=${compact}
           series=${{ Produced: 'produceRecords', Fetched: 'fetchRecords' }} />
-        <${Chart} title="Bytes per second" history=${history} format=${bytes}
+        <${Chart} title="Bytes per second" history=${history} format=${bytes} steps=${{ incrs: POWERS_OF_TWO }}
           series=${{ Produced: 'produceBytes', Fetched: 'fetchBytes' }} />
         <${Chart} title="Produce latency" history=${history} format=${duration}
           series=${{ Median: 'median', p99: 'p99' }} />
@@ -42,7 +43,7 @@ const Problem = ({ problem, severity, since, remedy, affected, isPartial }) => h
   </div>`;
 
 /** A time chart. The series map labels to fields of a sample. The legend shows the latest or the hovered sample. */
-function Chart({ title, history, series, format }) {
+function Chart({ title, history, series, format, steps }) {
   const element = useRef(), plot = useRef();
   useLayoutEffect(() => {
     const size = () => ({ width: element.current.clientWidth, height: 190 });
@@ -55,7 +56,7 @@ function Chart({ title, history, series, format }) {
       },
       axes: [
         { ...AXIS, space: 90, size: 30, values: (_, ticks) => ticks.map(seconds => time(seconds * 1000).slice(-8)) },
-        { ...AXIS, size: 64, values: (_, ticks) => ticks.map(format) },
+        { ...AXIS, ...steps, size: 64, values: (_, ticks) => ticks.map(format) },
       ],
       series: [{}, ...Object.keys(series).map((label, i) => ({
         label, stroke: COLORS[i], fill: `${COLORS[i]}18`, width: 2, points: { size: 3 },

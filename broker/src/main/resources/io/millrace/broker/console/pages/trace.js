@@ -47,8 +47,8 @@ function Result({ request }) {
       'Transaction': badge(trace.transaction),
     }} />
     <${Card} title="Replicas">
-      <div class="row">${trace.replicas.map(({ broker, leader, state }) => html`
-        <span class="row grow">Broker ${broker}${badge(state)}${leader && badge('LEADER')}</span>`)}
+      <div class="row">${trace.replicas.map(({ brokerId, leader, state }) => html`
+        <span class="row grow">Broker ${brokerId}${badge(state)}${leader && badge('LEADER')}</span>`)}
       </div>
     <//>
     <${Card} title="Consumer groups">

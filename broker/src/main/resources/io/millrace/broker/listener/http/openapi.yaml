@@ -199,7 +199,7 @@ paths:
                 required: [records, nextOffset, logStartOffset, highWatermark]
                 additionalProperties: false
                 properties:
-                  records: {type: array, items: {$ref: "#/components/schemas/DeadLetterRecord"}}
+                  records: {type: array, items: {$ref: "#/components/schemas/Record"}}
                   nextOffset: {type: integer}
                   logStartOffset: {type: integer}
                   highWatermark: {type: integer}
@@ -2403,7 +2403,7 @@ components:
       additionalProperties: false
       properties:
         partition: {type: integer}
-        record: {$ref: "#/components/schemas/DeadLetterRecord"}
+        record: {$ref: "#/components/schemas/Record"}
         group: {type: string}
         originalTopic: {type: string}
         originalPartition: {type: integer}
@@ -2422,7 +2422,7 @@ components:
         topic: {type: string}
         partition: {type: integer}
         offset: {type: integer}
-        record: {oneOf: [{$ref: "#/components/schemas/DeadLetterRecord"}, {type: "null"}]}
+        record: {oneOf: [{$ref: "#/components/schemas/Record"}, {type: "null"}]}
         recordTruncated: {type: boolean}
         valueBytes: {type: integer}
         term: {type: integer}
@@ -2482,7 +2482,7 @@ components:
         topic: {type: string}
         partition: {type: integer}
         offset: {type: integer}
-    DeadLetterRecord:
+    Record:
       type: object
       required: [offset, timestampMillis, key, value, headers]
       additionalProperties: false
@@ -2491,8 +2491,8 @@ components:
         timestampMillis: {type: integer}
         key: {type: [string, "null"], contentEncoding: base64}
         value: {type: [string, "null"], contentEncoding: base64}
-        headers: {type: array, items: {$ref: "#/components/schemas/DeadLetterHeader"}}
-    DeadLetterHeader:
+        headers: {type: array, items: {$ref: "#/components/schemas/Header"}}
+    Header:
       type: object
       required: [key, value]
       additionalProperties: false
