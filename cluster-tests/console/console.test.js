@@ -172,6 +172,14 @@ test('a queue shows its leases and redrives its dead letters', async context => 
   await see('Retrying', page.getByRole('table'));
 });
 
+test('a filter with line breaks stays one setting', async () => {
+  grpc('QueueService/AlterShareGroup', { group: QUEUE, settings: { filter: 'true\n|| false' } });
+  await follow('Settings');
+  await see('true || false');
+  await click('Edit settings');
+  assert.match(await dialog().getByLabel('Settings', { exact: true }).inputValue(), /^filter=true \|\| false$/m);
+});
+
 test('the message browser pages, seeks, filters and tails', async () => {
   produce(1, Array.from({ length: 120 }, (_, n) => `{"n":${n}}`));
   await open(`topics/${TOPIC}`);

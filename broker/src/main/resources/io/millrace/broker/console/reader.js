@@ -5,6 +5,8 @@ const PAGE_RECORDS = 50;
 /** A page ends after this many rounds of fetches, so that a selective filter does not scan a whole topic unasked. */
 const ROUNDS_MAX = 20;
 const SPAN_MAX = 2000;
+/** Bounds the memory for each partition when reading backwards. A response has 256 KiB or one record. */
+const RESPONSES_KEPT_MAX = 16;
 const TAIL_BACKLOG_MAX = 400;
 
 /** Reads partitions from a start position ('newest', 'oldest', 'offset', 'time' or 'live'), merged by timestamp. */
@@ -86,16 +88,20 @@ export class Reader {
     Object.assign(cursor, { buffer: records, position: nextOffset });
   }
 
-  /** Reads the span of offsets before the cursor. The span grows while it has few matches. */
+  /** Reads the span of offsets before the cursor. The span grows while it has few matches, and shrinks to fit. */
   async #before(cursor) {
-    const first = Math.max(cursor.start, cursor.position - cursor.span), found = [];
+    const kept = [];
+    let first = Math.max(cursor.start, cursor.position - cursor.span);
     for (let offset = first; offset < cursor.position && !this.closed;) {
       const { records, nextOffset } = await this.#fetch(cursor, offset);
       if (nextOffset <= offset) throw new Error(`Partition ${cursor.partition} returned no data. Try again.`);
-      found.push(...records.filter(record => record.offset < cursor.position));
+      if (records.length) kept.push({ records, nextOffset });
+      if (kept.length > RESPONSES_KEPT_MAX) first = kept.shift().nextOffset;
       offset = nextOffset;
     }
-    if (found.length < PAGE_RECORDS) cursor.span = Math.min(SPAN_MAX, cursor.span * 2);
+    const found = kept.flatMap(one => one.records).filter(record => record.offset < cursor.position);
+    if (kept.length === RESPONSES_KEPT_MAX) cursor.span = cursor.position - first;
+    else if (found.length < PAGE_RECORDS) cursor.span = Math.min(SPAN_MAX, cursor.span * 2);
     return { records: found.reverse(), nextOffset: first };
   }
 

@@ -210,7 +210,8 @@ function ActionForm({ label, title, danger, run, preview, children }) {
 
 /** Shows and edits settings. save(changed, removedNames) gets only what the user has edited. */
 export function Settings({ of, save }) {
-  const text = Object.entries(of).map(pair => pair.join('=')).join('\n');
+  // A filter can have line breaks, which would read as further settings.
+  const text = Object.entries(of).map(pair => pair.join('=').replace(/[\r\n]+/g, ' ')).join('\n');
   function run(values) {
     const [before, after] = [values.before, values.after].map(lines => new Map(parsePairs(lines)));
     return save(
