@@ -14,11 +14,16 @@ export class Reader {
   scanned = 0;
   skipped = 0;
   closed = false;
-  warnings = [];
+  #unopened = [];
   #cursors;
 
   constructor({ topic, partitions, from, at, filter }) {
     Object.assign(this, { topic, partitions, from, at, filter, backwards: from === 'newest' });
+  }
+
+  get warnings() {
+    return [...this.#unopened, ...this.#cursors ?? []].filter(one => one.error)
+      .map(({ partition, error }) => `Partition ${partition} is not shown: ${error.message}`);
   }
 
   get hasMore() {
@@ -50,22 +55,35 @@ export class Reader {
   /** Returns the messages since the last call, newest first. It skips ahead if it cannot keep up. */
   async tail() {
     this.#cursors ??= await this.#open();
-    const responses = await Promise.all(this.#cursors.map(cursor => this.#fetch(cursor, cursor.position)));
-    responses.forEach(({ nextOffset, highWatermark }, i) => {
-      const cursor = this.#cursors[i];
+    // Each partition has its own read in flight, so that an unavailable one does not stall the others.
+    const reads = this.#cursors.filter(cursor => !cursor.isReading).map(cursor => this.#follow(cursor));
+    await Promise.race([Promise.all(reads), new Promise(resolve => setTimeout(resolve, 1000))]);
+    const failed = this.#cursors.filter(cursor => cursor.error);
+    if (failed.length === this.#cursors.length) throw failed[0].error;
+    const records = this.#cursors.flatMap(cursor => cursor.buffer.splice(0));
+    return records.sort((a, b) => a.timestampMillis - b.timestampMillis).reverse();
+  }
+
+  async #follow(cursor) {
+    cursor.isReading = true;
+    try {
+      const { records, nextOffset, highWatermark } = await this.#fetch(cursor, cursor.position);
       // Without progress, the backlog is behind an open transaction.
       const isBehind = nextOffset > cursor.position && highWatermark - nextOffset > TAIL_BACKLOG_MAX;
       cursor.position = isBehind ? highWatermark - TAIL_BACKLOG_MAX : nextOffset;
       this.skipped += cursor.position - nextOffset;
-    });
-    return responses.flatMap(one => one.records).sort((a, b) => a.timestampMillis - b.timestampMillis).reverse();
+      cursor.buffer.push(...records);
+      cursor.error = null;
+    } catch (error) {
+      cursor.error = error;
+    }
+    cursor.isReading = false;
   }
 
   async #open() {
     const results = await Promise.allSettled(this.partitions.map(partition => this.#cursor(partition)));
     if (results.every(result => result.reason)) throw results[0].reason;
-    this.warnings = results.flatMap(({ reason }, i) =>
-      reason ? [`Partition ${this.partitions[i]} is not shown: ${reason.message}`] : []);
+    this.#unopened = results.map(({ reason }, i) => ({ partition: this.partitions[i], error: reason }));
     return results.flatMap(result => result.value ?? []);
   }
 

@@ -39,7 +39,9 @@ export function Page({ title, parents = [], actions, children }) {
   useEffect(() => { document.title = `${title} · Millrace`; }, [title]);
   return html`
     <header class="heading">
-      <h1>${parents.map(([label, ...path]) => html`<a href=${href(path)}>${label}</a>`)}${title}</h1>
+      <h1>
+        ${parents.map(([label, ...path]) => html`<span><a href=${href(path)}>${label}</a> / </span>`)}${title}
+      </h1>
       <div class="row">${actions}</div>
     </header>
     ${children}`;

@@ -28,7 +28,7 @@ import java.util.concurrent.CompletionStage;
  */
 public final class StatusExchange {
     private static final ServiceKey<StatusRequest> KEY = ServiceKey.create(StatusRequest.class, "millrace-status");
-    private static final Duration TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final int LAGS_MAX = 200;
 
     @SerialName("status.request")
@@ -75,7 +75,7 @@ public final class StatusExchange {
                 .toList();
     }
 
-    /** Returns the status of each broker that responds within a second, ordered by id. */
+    /** Returns the status of each broker that responds within two seconds, ordered by id. */
     public CompletionStage<List<BrokerStatus>> collect() {
         CompletionStage<Receptionist.Listing> listing = AskPattern.ask(
                 system.receptionist(), replyTo -> Receptionist.find(KEY, replyTo), TIMEOUT, system.scheduler());

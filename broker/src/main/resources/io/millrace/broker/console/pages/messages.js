@@ -96,7 +96,7 @@ function Results(selection) {
   const empty = isLive ? 'Waiting for new messages…' : reader.hasMore ? 'No matches so far.' : 'No messages found.';
   return html`
     <${Failure} error=${error} />
-    <${Warnings} of=${reader.warnings} />
+    <${Warnings} of=${error ? [] : reader.warnings} />
     ${!records ? busy && html`<${Loading} />` : html`
       <div class="row">
         <span class="muted grow">

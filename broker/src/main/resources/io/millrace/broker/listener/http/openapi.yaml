@@ -88,7 +88,7 @@ paths:
     get:
       tags: [cluster]
       operationId: status
-      summary: Get the health, traffic and consumer lag of each broker that responds within a second
+      summary: Get the health, traffic and consumer lag of each broker that responds within two seconds
       responses:
         "200":
           description: The brokers, ordered by id
