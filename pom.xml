@@ -27,6 +27,7 @@
     <module>client</module>
     <module>cli</module>
     <module>testkit</module>
+    <module>connectors</module>
     <module>samples</module>
     <module>cluster-tests</module>
     <module>benchmarks</module>

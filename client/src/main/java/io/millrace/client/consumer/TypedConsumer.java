@@ -2,7 +2,6 @@ package io.millrace.client.consumer;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.serialization.Deserializer;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -158,17 +157,7 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
      * @throws RecordDeserializationException if a deserializer throws
      */
     public TypedRecord<K, V> deserialize(ConsumerRecord record) {
-        Bytes keyBytes = record.key();
-        Bytes valueBytes = record.value();
-        String part = "key";
-        try {
-            K key = keyBytes == null ? null : keyDeserializer.deserialize(record.topic(), keyBytes);
-            part = "value";
-            V value = valueBytes == null ? null : valueDeserializer.deserialize(record.topic(), valueBytes);
-            return new TypedRecord<>(key, value, record);
-        } catch (RuntimeException e) {
-            throw new RecordDeserializationException(record, part, e);
-        }
+        return TypedRecord.deserialize(record, keyDeserializer, valueDeserializer);
     }
 
     /**

@@ -1,5 +1,7 @@
 package io.millrace.client.consumer;
 
+import io.millrace.client.serialization.Deserializer;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import org.jspecify.annotations.Nullable;
 
@@ -47,5 +49,31 @@ public record TypedRecord<K, V>(@Nullable K key, @Nullable V value, ConsumerReco
      */
     public long offset() {
         return raw.offset();
+    }
+
+    /**
+     * Deserializes a record.
+     *
+     * @param <K> the key type
+     * @param <V> the value type
+     * @param record the record as it was read
+     * @param keys converts the key, unless it is null
+     * @param values converts the value, unless it is null
+     * @return the typed record
+     * @throws RecordDeserializationException if a deserializer throws
+     */
+    public static <K, V> TypedRecord<K, V> deserialize(
+            ConsumerRecord record, Deserializer<K> keys, Deserializer<V> values) {
+        Bytes keyBytes = record.key();
+        Bytes valueBytes = record.value();
+        String part = "key";
+        try {
+            K key = keyBytes == null ? null : keys.deserialize(record.topic(), keyBytes);
+            part = "value";
+            V value = valueBytes == null ? null : values.deserialize(record.topic(), valueBytes);
+            return new TypedRecord<>(key, value, record);
+        } catch (RuntimeException e) {
+            throw new RecordDeserializationException(record, part, e);
+        }
     }
 }

@@ -1,0 +1,161 @@
+package io.millrace.connectors.processing;
+
+import io.millrace.protocol.Bytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The open windows of one aggregation in one partition. Pure, and not thread-safe.
+ *
+ * <p>In the changelog, an aggregate's key is the window's start (8 bytes) followed by the event's key, and a tombstone
+ * closes it. The record with a one-byte key holds the window size, the grace period, the stream time and the next input
+ * offset (8 bytes each).
+ */
+final class WindowStore {
+    private static final Bytes PROGRESS_KEY = Bytes.wrap(new byte[1]);
+    private static final int ENTRY_OVERHEAD_BYTES = 150;
+
+    /** A key in a window. */
+    record Slot(long startMillis, Bytes key) {}
+
+    /** A changelog record. */
+    record Change(Bytes key, @Nullable Bytes value) {}
+
+    private final String changelog;
+    private final long sizeMillis;
+    private final long graceMillis;
+    private final NavigableMap<Long, Map<Bytes, Bytes>> windows = new TreeMap<>();
+    private final Map<Slot, Bytes> changed = new LinkedHashMap<>();
+    /** The highest event time so far. */
+    private long streamTimeMillis;
+
+    private long nextOffset;
+    private long sizeBytes;
+
+    WindowStore(String changelog, TumblingWindows settings) {
+        this.changelog = changelog;
+        this.sizeMillis = settings.size().toMillis();
+        this.graceMillis = settings.grace().toMillis();
+    }
+
+    long sizeBytes() {
+        return sizeBytes;
+    }
+
+    long streamTimeMillis() {
+        return streamTimeMillis;
+    }
+
+    /** Throws if the state already includes the input record at this offset. */
+    void checkContinuesAt(long offset) {
+        if (offset < nextOffset) {
+            throw incompatible(
+                    "includes the input before offset " + nextOffset + ", but the group is at offset " + offset);
+        }
+    }
+
+    /**
+     * Applies an event, or returns false if its window is closed.
+     *
+     * @param timeMillis not negative
+     */
+    boolean update(Bytes key, long timeMillis, Function<Optional<Bytes>, Bytes> aggregator) {
+        Slot slot = new Slot(timeMillis - timeMillis % sizeMillis, key);
+        if (isClosed(slot.startMillis())) {
+            return false;
+        }
+        streamTimeMillis = Math.max(streamTimeMillis, timeMillis);
+        Bytes value = aggregator.apply(Optional.ofNullable(
+                windows.getOrDefault(slot.startMillis(), Map.of()).get(key)));
+        put(slot, value);
+        changed.put(slot, value);
+        return true;
+    }
+
+    private boolean isClosed(long startMillis) {
+        return streamTimeMillis - startMillis - sizeMillis >= graceMillis;
+    }
+
+    /** Reports the changed aggregates, reports and removes the closed ones, and returns the changelog records. */
+    List<Change> flush(long newNextOffset, BiConsumer<Slot, Bytes> onUpdate, BiConsumer<Slot, Bytes> onClose) {
+        List<Change> changes = new ArrayList<>();
+        changed.forEach((slot, value) -> {
+            onUpdate.accept(slot, value);
+            if (!isClosed(slot.startMillis())) {
+                changes.add(new Change(encode(slot), value));
+            }
+        });
+        changed.clear();
+        while (!windows.isEmpty() && isClosed(windows.firstKey())) {
+            var window = windows.pollFirstEntry();
+            window.getValue().forEach((key, value) -> {
+                Slot slot = new Slot(window.getKey(), key);
+                sizeBytes -= sizeOf(key, value);
+                onClose.accept(slot, value);
+                changes.add(new Change(encode(slot), null));
+            });
+        }
+        nextOffset = newNextOffset;
+        ByteBuffer progress = ByteBuffer.allocate(4 * Long.BYTES)
+                .putLong(sizeMillis)
+                .putLong(graceMillis)
+                .putLong(streamTimeMillis)
+                .putLong(nextOffset);
+        changes.add(new Change(PROGRESS_KEY, Bytes.wrap(progress.array())));
+        return changes;
+    }
+
+    void restore(Change change) {
+        Bytes key = change.key();
+        Bytes value = change.value();
+        if (key.size() >= Long.BYTES) {
+            put(new Slot(key.asByteBuffer().getLong(), key.slice(Long.BYTES, key.size())), value);
+        } else if (key.equals(PROGRESS_KEY) && value != null && value.size() == 4 * Long.BYTES) {
+            ByteBuffer progress = value.asByteBuffer();
+            if (progress.getLong() != sizeMillis || progress.getLong() != graceMillis) {
+                throw incompatible("has another window size or grace period");
+            }
+            streamTimeMillis = progress.getLong();
+            nextOffset = progress.getLong();
+        } else {
+            throw incompatible("has a record of an unknown format");
+        }
+    }
+
+    /** Stores copies, because a slice would retain its whole fetch response. */
+    private void put(Slot slot, @Nullable Bytes value) {
+        Map<Bytes, Bytes> window = windows.computeIfAbsent(slot.startMillis(), start -> new LinkedHashMap<>());
+        Bytes previous = value == null
+                ? window.remove(slot.key())
+                : window.put(Bytes.wrap(slot.key().toByteArray()), Bytes.wrap(value.toByteArray()));
+        sizeBytes += sizeOf(slot.key(), value) - sizeOf(slot.key(), previous);
+        if (window.isEmpty()) {
+            windows.remove(slot.startMillis());
+        }
+    }
+
+    private static long sizeOf(Bytes key, @Nullable Bytes value) {
+        return value == null ? 0 : (long) key.size() + value.size() + ENTRY_OVERHEAD_BYTES;
+    }
+
+    private static Bytes encode(Slot slot) {
+        return Bytes.wrap(ByteBuffer.allocate(Long.BYTES + slot.key().size())
+                .putLong(slot.startMillis())
+                .put(slot.key().asByteBuffer())
+                .array());
+    }
+
+    private IllegalStateException incompatible(String problem) {
+        return new IllegalStateException(
+                "The state in topic '" + changelog + "' " + problem + ". To start again, use a new application id");
+    }
+}

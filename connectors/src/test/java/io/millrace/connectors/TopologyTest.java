@@ -1,0 +1,108 @@
+package io.millrace.connectors;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import akka.Done;
+import akka.stream.javadsl.Sink;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.serialization.Serdes;
+import io.millrace.connectors.processing.Topology;
+import io.millrace.connectors.processing.TumblingWindows;
+import io.millrace.protocol.Bytes;
+import java.time.Duration;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class TopologyTest extends StreamTestBase {
+    private static final long BASE_MILLIS = System.currentTimeMillis() / 1_000 * 1_000;
+    private int written;
+
+    /** Starts an instance that concatenates the values of each key in windows with a grace period of 5 ms. */
+    private DrainingControl<Done> start(long windowMillis) {
+        Topology topology = new Topology(group);
+        topology.stream(input, Serdes.string(), (topic, data) -> data.toUtf8().substring(0, 1))
+                .aggregate(
+                        "text",
+                        new TumblingWindows(Duration.ofMillis(windowMillis), Duration.ofMillis(5)),
+                        Serdes.string(),
+                        "",
+                        String::concat)
+                .results()
+                .map((key, window) -> key + "@" + (window.startMillis() - BASE_MILLIS) + "=" + window.value())
+                .to(output, Serdes.string());
+        return topology.source(CLIENT, Transactional.create(SYSTEM, newName()))
+                .toMat(Sink.ignore(), DrainingControl::new)
+                .run(SYSTEM);
+    }
+
+    /** Writes an event to both partitions. */
+    private void send(long timeMillis, String value) {
+        write(Stream.of(0, 1)
+                .map(partition -> ProducerRecord.of(input, Bytes.utf8("k" + partition), Bytes.utf8(value))
+                        .withPartition(partition)
+                        .withTimestamp(BASE_MILLIS + timeMillis))
+                .toList());
+        written += 2;
+    }
+
+    private void process(long timeMillis, String value) {
+        send(timeMillis, value);
+        await(() -> committed() == written);
+    }
+
+    @Test
+    void lateAndMalformedEventsAreRejectedAlsoAfterARestart() {
+        var first = start(10);
+        send(0, "a");
+        send(14, "b");
+        send(9, "c"); // within the grace period
+        process(15, "d");
+        join(first.drainAndShutdown());
+
+        var second = start(10);
+        send(9, "e");
+        send(16, "");
+        process(25, "f");
+        join(second.drainAndShutdown());
+
+        assertThat(read(output)).containsExactlyInAnyOrder("k0@0=ac", "k1@0=ac", "k0@10=bd", "k1@10=bd");
+        assertThat(read(group + "-rejected"))
+                .map(reason -> reason.substring(0, 10))
+                .containsExactlyInAnyOrder("Late event", "Late event", "Cannot des", "Cannot des");
+    }
+
+    @Test
+    void stateFollowsAPartitionToAnotherInstanceAndBack() {
+        var first = start(10);
+        process(1, "a");
+        var second = start(10);
+        await(() -> CLIENT.admin().describeGroup(group).partitions().stream()
+                        .flatMap(one -> one.memberId().stream())
+                        .distinct()
+                        .count()
+                == 2);
+        process(2, "b");
+        join(second.drainAndShutdown());
+        send(3, "c");
+        process(15, "d");
+        join(first.drainAndShutdown());
+
+        assertThat(read(output)).containsExactlyInAnyOrder("k0@0=abc", "k1@0=abc");
+    }
+
+    @Test
+    void stateThatDoesNotMatchIsRefused() {
+        var first = start(10);
+        process(1, "a");
+        join(first.drainAndShutdown());
+        send(2, "b");
+
+        assertThatThrownBy(() -> join(start(20).streamCompletion())).hasMessageContaining("another window size");
+        committed(); // waits for the markers of the last transaction
+        CLIENT.admin().deleteGroup(group);
+        assertThatThrownBy(() -> join(start(10).streamCompletion())).hasMessageContaining("the group is at offset 0");
+        CLIENT.admin().growTopic(input, 3);
+        assertThatThrownBy(() -> join(start(10).streamCompletion())).hasMessageContaining("3 partitions");
+    }
+}
