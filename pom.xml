@@ -354,6 +354,11 @@
           </exclusion>
         </exclusions>
       </dependency>
+      <dependency>
+        <groupId>io.micrometer</groupId>
+        <artifactId>micrometer-core</artifactId>
+        <version>${micrometer.version}</version>
+      </dependency>
       <!-- Prometheus metrics, without the binary format, which needs another protobuf version. -->
       <dependency>
         <groupId>io.micrometer</groupId>

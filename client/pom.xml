@@ -44,6 +44,12 @@
       <artifactId>jackson-databind</artifactId>
       <optional>true</optional>
     </dependency>
+    <!-- Only the package io.millrace.client.metrics needs it. -->
+    <dependency>
+      <groupId>io.micrometer</groupId>
+      <artifactId>micrometer-core</artifactId>
+      <optional>true</optional>
+    </dependency>
     <!-- Only OpenTelemetryTracing needs it. -->
     <dependency>
       <groupId>io.opentelemetry</groupId>
