@@ -77,6 +77,18 @@ class ArchitectureTest {
                 .check(CLASSES);
     }
 
+    /** Micrometer is optional, so the rest of the client must load without it. */
+    @Test
+    void onlyTheMetricsPackageUsesMicrometer() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackage("io.millrace.client.metrics")
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage("io.micrometer..", "io.millrace.client.metrics")
+                .check(CLASSES);
+    }
+
     /** An application that fakes a client must be able to create its results and errors. */
     @Test
     void publicClassesHavePublicConstructors() {

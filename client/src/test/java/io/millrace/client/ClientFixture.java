@@ -10,6 +10,7 @@ import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.client.producer.ProducerStats;
 import io.millrace.client.tracing.Tracing;
 import java.time.Duration;
 import java.util.Random;
@@ -73,6 +74,17 @@ public final class ClientFixture implements AutoCloseable {
                 timers,
                 new Random(1),
                 () -> {});
+    }
+
+    /** Returns the counters that do not depend on timing. */
+    static long[] outcomesOf(ProducerStats stats) {
+        return new long[] {
+            stats.recordsAcknowledged(),
+            stats.recordsFailed(),
+            stats.batchesRetried(),
+            stats.batchesPossiblyDuplicated(),
+            stats.recordsPossiblyDuplicated()
+        };
     }
 
     public static MillraceException failureOf(CompletableFuture<?> future) {

@@ -5,15 +5,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.grpc.Status;
+import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.ConsumerStats;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.client.consumer.RecordHandler;
 import io.millrace.client.consumer.WorkerSettings;
+import io.millrace.client.metrics.ConsumerMetrics;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -100,6 +104,33 @@ class ConsumerTest {
             assertThat(System.nanoTime()).isLessThan(deadline);
             Thread.onSpinWait();
         }
+    }
+
+    @Test
+    void metersReportProgressAndLagOfTheAssignedPartitions() {
+        cluster.createTopic("orders", 2);
+        produce(FIRST, numbered(5));
+        produce(SECOND, numbered(3));
+        Consumer consumer = consumer(ConsumerSettings.DEFAULT.withPollRecordsMax(1), FIRST, SECOND);
+        var registry = new SimpleMeterRegistry();
+        new ConsumerMetrics(consumer, Tags.empty()).bindTo(registry);
+        consumer.pause(List.of(SECOND));
+        consumer.seekToBeginning();
+        values(consumer, 1);
+        await(() -> consumer.lag(SECOND).isPresent());
+
+        assertThat(registry.get("millrace.consumer.records.consumed")
+                        .functionCounter()
+                        .count())
+                .isEqualTo(1);
+        assertThat(registry.get("millrace.consumer.partitions.assigned").gauge().value())
+                .isEqualTo(2);
+        assertThat(registry.get("millrace.consumer.records.lag").gauge().value())
+                .isEqualTo(7);
+        assertThat(registry.get("millrace.consumer.records.lag.max").gauge().value())
+                .isEqualTo(4);
+        consumer.close();
+        assertThat(consumer.stats()).isEqualTo(new ConsumerStats(1, 0, 0, 0));
     }
 
     @Test

@@ -10,7 +10,6 @@ import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.ProducerStats;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.ErrorReason;
@@ -53,7 +52,7 @@ class IdempotentProducerTest {
         assertThat(producer.send(value("once")).join().offset()).isZero();
         assertThat(producer.send(value("then")).join().offset()).isEqualTo(1);
         assertThat(cluster.values("orders", 0)).containsExactly("once", "then");
-        assertThat(producer.stats()).isEqualTo(new ProducerStats(2, 0, 1, 0, 0));
+        assertThat(ClientFixture.outcomesOf(producer.stats())).containsExactly(2, 0, 1, 0, 0);
     }
 
     @Test

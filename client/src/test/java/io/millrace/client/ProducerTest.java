@@ -6,16 +6,19 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.grpc.Status;
+import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.producer.CodecSelection;
+import io.millrace.client.metrics.ProducerMetrics;
 import io.millrace.client.producer.BatchCompression;
+import io.millrace.client.producer.BatchMode;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerHooks;
 import io.millrace.client.producer.ProducerInterceptor;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.ProducerStats;
 import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
@@ -32,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -51,6 +55,48 @@ class ProducerTest {
     @AfterEach
     void close() {
         fixture.close();
+    }
+
+    @Test
+    void metersFollowTheProducerUntilTheyAreClosed() throws InterruptedException {
+        cluster.createTopic("orders", 1);
+        HeldProduce held = new HeldProduce();
+        cluster.nextProduce(held);
+        Producer producer = fixture.client.newProducer();
+        var registry = new SimpleMeterRegistry();
+        try (var metrics = new ProducerMetrics(producer, Tags.of("name", "checkout"))) {
+            metrics.bindTo(registry);
+            var sent = producer.sendBatch(
+                    List.of(value("orders", "x".repeat(800)), value("orders", "y")), BatchMode.ATOMIC);
+            held.awaitArrival();
+            assertThat(registry.get("millrace.producer.buffer.bytes").gauge().value())
+                    .isBetween(800.0, 2_000.0);
+            fixture.timers.advance(Duration.ofSeconds(2));
+            held.release();
+            sent.join();
+            assertThat(producer.send(value("not a topic", "z"))).isCompletedExceptionally();
+
+            assertThat(registry.get("millrace.producer.buffer.bytes").gauge().value())
+                    .isZero();
+            assertThat(registry.get("millrace.producer.records.acknowledged")
+                            .functionCounter()
+                            .count())
+                    .isEqualTo(2);
+            assertThat(registry.get("millrace.producer.records.rejected")
+                            .functionCounter()
+                            .count())
+                    .isEqualTo(1);
+            assertThat(registry.get("millrace.producer.records.failed")
+                            .functionCounter()
+                            .count())
+                    .isZero();
+            var latency = registry.get("millrace.producer.batch.latency")
+                    .tag("name", "checkout")
+                    .functionTimer();
+            assertThat(latency.count()).isEqualTo(1);
+            assertThat(latency.totalTime(TimeUnit.SECONDS)).isBetween(2.0, 200.0);
+        }
+        assertThat(registry.getMeters()).isEmpty();
     }
 
     @Test
@@ -86,7 +132,7 @@ class ProducerTest {
         assertThat(records.get(1).key()).isNull();
         assertThat(records.get(1).value()).isNull();
         assertThat(records.get(1).timestampMillis()).isEqualTo(fixture.timers.currentTimeMillis());
-        assertThat(producer.stats()).isEqualTo(new ProducerStats(2, 0, 0, 0, 0));
+        assertThat(ClientFixture.outcomesOf(producer.stats())).containsExactly(2, 0, 0, 0, 0);
     }
 
     @Test
@@ -194,7 +240,7 @@ class ProducerTest {
         producer.send(value("orders", "once")).join();
 
         assertThat(cluster.values("orders", 0)).containsExactly("once", "once");
-        assertThat(producer.stats()).isEqualTo(new ProducerStats(1, 0, 1, 1, 1));
+        assertThat(ClientFixture.outcomesOf(producer.stats())).containsExactly(1, 0, 1, 1, 1);
     }
 
     @Test
@@ -254,7 +300,7 @@ class ProducerTest {
         assertThat(during.join().offset()).isEqualTo(1);
         producer.send(value("orders", "after")).join();
         assertThat(cluster.values("orders", 0)).containsExactly("before", "during", "after");
-        assertThat(producer.stats()).isEqualTo(new ProducerStats(3, 0, 1, 0, 0));
+        assertThat(ClientFixture.outcomesOf(producer.stats())).containsExactly(3, 0, 1, 0, 0);
     }
 
     @Test
@@ -396,7 +442,7 @@ class ProducerTest {
         assertThat(fixture.timers.nanoTime())
                 .isBetween(
                         Duration.ofSeconds(59).toNanos(), Duration.ofSeconds(60).toNanos());
-        assertThat(producer.stats()).isEqualTo(new ProducerStats(0, 1, 0, 0, 0));
+        assertThat(ClientFixture.outcomesOf(producer.stats())).containsExactly(0, 1, 0, 0, 0);
     }
 
     @Test

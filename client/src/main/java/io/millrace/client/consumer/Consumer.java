@@ -261,6 +261,13 @@ public interface Consumer extends AutoCloseable {
     OptionalLong lag(TopicPartition partition);
 
     /**
+     * Returns the consumer's statistics without sending a request. Any thread may call it, also after closing.
+     *
+     * @return the current values
+     */
+    ConsumerStats stats();
+
+    /**
      * Returns the next records, and waits if there are none. Partitions are served in rotation. Calling this method
      * marks the records of the previous call as processed, so that automatic commits include them.
      *

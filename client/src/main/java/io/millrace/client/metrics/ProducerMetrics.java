@@ -23,9 +23,20 @@ public final class ProducerMetrics implements MeterBinder, AutoCloseable {
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        meters.counter(registry, "records.acknowledged", "Records written", ofStats(ProducerStats::recordsAcknowledged));
-        meters.counter(registry, "records.failed", "Records that failed", ofStats(ProducerStats::recordsFailed));
-        meters.counter(registry, "batches.retried", "Batches written after a retry", ofStats(ProducerStats::batchesRetried));
+        meters.counter(
+                registry, "records.acknowledged", "Records written", ofStats(ProducerStats::recordsAcknowledged));
+        meters.counter(
+                registry, "records.failed", "Accepted records that failed", ofStats(ProducerStats::recordsFailed));
+        meters.counter(registry, "records.rejected", "Records not accepted", ofStats(ProducerStats::recordsRejected));
+        meters.counter(
+                registry, "batches.retried", "Batches written after a retry", ofStats(ProducerStats::batchesRetried));
+        meters.gauge(registry, "buffer.bytes", "Buffer space in use", ofStats(ProducerStats::bufferedBytes));
+        meters.timer(
+                registry,
+                "batch.latency",
+                "Time from the creation of a batch to its acknowledgement",
+                producer -> producer.stats().batchesAcknowledged(),
+                ofStats(ProducerStats::batchLatencyMicros));
     }
 
     private static ToDoubleFunction<Producer> ofStats(ToDoubleFunction<ProducerStats> field) {

@@ -70,6 +70,13 @@ public interface QueueConsumer extends AutoCloseable {
     CompletableFuture<Void> processAsync(MessageHandler handler);
 
     /**
+     * Returns the consumer's statistics without sending a request. Any thread may call it, also after closing.
+     *
+     * @return the current values
+     */
+    QueueConsumerStats stats();
+
+    /**
      * Starts to close the consumer; see {@link #close}.
      *
      * @return a future that completes when the consumer is closed, and never fails

@@ -2,6 +2,7 @@ package io.millrace.client.internal.consumer;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerStats;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.protocol.TopicPartition;
 import java.util.ArrayList;
@@ -10,9 +11,11 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +31,7 @@ final class AssignedPartitions {
     private final Map<TopicPartition, PartitionFetcher> fetchers = new ConcurrentHashMap<>();
     private final HandledOffsetTracker offsetTracker;
     private final Consumer<TopicPartition> onSeek;
+    private final LongAdder recordsConsumed = new LongAdder();
 
     /**
      * For each partition, the record that did not fit into its worker's queue. Later records of the partition wait
@@ -68,6 +72,13 @@ final class AssignedPartitions {
 
     int size() {
         return fetchers.size();
+    }
+
+    ConsumerStats stats() {
+        LongSummaryStatistics lags = fetchers.values().stream()
+                .mapToLong(fetcher -> fetcher.lag().orElse(0))
+                .summaryStatistics();
+        return new ConsumerStats(recordsConsumed.sum(), lags.getCount(), lags.getSum(), Math.max(0, lags.getMax()));
     }
 
     Set<TopicPartition> snapshot() {
@@ -131,6 +142,7 @@ final class AssignedPartitions {
         for (PartitionFetcher fetcher : nextRound()) {
             fetcher.take(records, recordsMax - records.size());
         }
+        recordsConsumed.add(records.size());
         return records;
     }
 
@@ -146,7 +158,9 @@ final class AssignedPartitions {
             }
             offsetTracker.start(record);
             boolean accepted = workers.offer(record);
-            if (!accepted) {
+            if (accepted) {
+                recordsConsumed.increment();
+            } else {
                 offsetTracker.undoStart(record);
                 deferred.put(fetcher.partition(), record);
             }

@@ -6,6 +6,7 @@ import io.millrace.client.consumer.CommitCallback;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.ConsumerStats;
 import io.millrace.client.consumer.GroupMetadata;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
@@ -246,12 +247,12 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public OptionalLong lag(TopicPartition partition) {
-        PartitionFetcher fetcher = assigned.get(partition);
-        OptionalLong position = fetcher.position();
-        OffsetRange range = fetcher.available();
-        return range == null || position.isEmpty()
-                ? OptionalLong.empty()
-                : OptionalLong.of(Math.max(0, range.latest() - position.getAsLong()));
+        return assigned.get(partition).lag();
+    }
+
+    @Override
+    public ConsumerStats stats() {
+        return assigned.stats();
     }
 
     @Override

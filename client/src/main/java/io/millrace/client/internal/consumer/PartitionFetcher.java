@@ -161,6 +161,13 @@ final class PartitionFetcher {
         return start == null ? OptionalLong.of(position) : OptionalLong.empty();
     }
 
+    /** Returns the number of records after the position as of the latest response, or empty while it is unknown. */
+    synchronized OptionalLong lag() {
+        return available == null || start != null
+                ? OptionalLong.empty()
+                : OptionalLong.of(Math.max(0, available.latest() - position));
+    }
+
     /** Returns the readable offset range from the latest response, or null before the first. */
     synchronized @Nullable OffsetRange available() {
         return available;

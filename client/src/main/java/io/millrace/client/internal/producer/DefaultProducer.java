@@ -119,6 +119,7 @@ public final class DefaultProducer implements Producer {
 
     /** Fails a record that was not accepted. Earlier records are still written. */
     private void reject(SendCallback completion, MillraceException failure) {
+        accumulatorOwner.recordsRejected.increment();
         if (settings.stopOnFailure()) {
             closed = true;
         }
@@ -437,6 +438,9 @@ public final class DefaultProducer implements Producer {
         private final LongAdder batchesRetried = new LongAdder();
         private final LongAdder batchesPossiblyDuplicated = new LongAdder();
         private final LongAdder recordsPossiblyDuplicated = new LongAdder();
+        private final LongAdder recordsRejected = new LongAdder();
+        private final LongAdder batchesAcknowledged = new LongAdder();
+        private final LongAdder batchLatencyMicros = new LongAdder();
 
         @Override
         public CompletableFuture<Long> producerId(long exhausted, Duration timeout) {
@@ -461,6 +465,8 @@ public final class DefaultProducer implements Producer {
         @Override
         public void onAcknowledged(ProducerBatch batch, Reply<ProduceResponse> reply) {
             recordsAcknowledged.add(batch.recordCount());
+            batchesAcknowledged.increment();
+            batchLatencyMicros.add(TimeUnit.NANOSECONDS.toMicros(timers.nanoTime() - batch.createdNanos));
             if (reply.retries() > 0) {
                 batchesRetried.increment();
             }
@@ -497,7 +503,11 @@ public final class DefaultProducer implements Producer {
                     recordsFailed.sum(),
                     batchesRetried.sum(),
                     batchesPossiblyDuplicated.sum(),
-                    recordsPossiblyDuplicated.sum());
+                    recordsPossiblyDuplicated.sum(),
+                    recordsRejected.sum(),
+                    batchesAcknowledged.sum(),
+                    batchLatencyMicros.sum(),
+                    buffer.usedBytes());
         }
     }
 }

@@ -67,7 +67,7 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
     private volatile @Nullable MillraceException fatal;
 
     private final Object statsLock = new Object();
-    private ProducerStats endedStats = new ProducerStats(0, 0, 0, 0, 0);
+    private ProducerStats endedStats = new ProducerStats(0, 0, 0, 0, 0, 0, 0, 0, 0);
 
     /**
      * Creates a producer, which sends no request until it is used.
@@ -257,7 +257,7 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
     private void onEnded(TransactionWrites writes) {
         decision = Decision.NONE;
         synchronized (statsLock) {
-            endedStats = sum(endedStats, writes.producer().stats());
+            endedStats = sum(endedStats, writes.producer().stats(), 0);
             current = null;
         }
     }
@@ -311,19 +311,25 @@ public final class DefaultTransactionalProducer implements TransactionalProducer
     public ProducerStats stats() {
         synchronized (statsLock) {
             TransactionWrites writes = current;
-            return writes == null
-                    ? endedStats
-                    : sum(endedStats, writes.producer().stats());
+            if (writes == null) {
+                return endedStats;
+            }
+            ProducerStats open = writes.producer().stats();
+            return sum(endedStats, open, open.bufferedBytes());
         }
     }
 
-    private static ProducerStats sum(ProducerStats a, ProducerStats b) {
+    private static ProducerStats sum(ProducerStats a, ProducerStats b, long bufferedBytes) {
         return new ProducerStats(
                 a.recordsAcknowledged() + b.recordsAcknowledged(),
                 a.recordsFailed() + b.recordsFailed(),
                 a.batchesRetried() + b.batchesRetried(),
                 0,
-                0);
+                0,
+                a.recordsRejected() + b.recordsRejected(),
+                a.batchesAcknowledged() + b.batchesAcknowledged(),
+                a.batchLatencyMicros() + b.batchLatencyMicros(),
+                bufferedBytes);
     }
 
     @Override

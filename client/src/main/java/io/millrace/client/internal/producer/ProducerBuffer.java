@@ -52,6 +52,10 @@ final class ProducerBuffer {
         }
     }
 
+    int usedBytes() {
+        return capacityBytes - freeBytes.availablePermits();
+    }
+
     void release(int bytes) {
         freeBytes.release(bytes);
     }

@@ -9,6 +9,7 @@ import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.queue.MessageHandler;
 import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueConsumerStats;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.tracing.Tracing;
@@ -18,10 +19,12 @@ import io.millrace.protocol.v1.QueueSubscription;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.ReceiveResponse;
 import io.millrace.protocol.v1.Settlement;
+import io.millrace.protocol.v1.Settlement.Action;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.EnumMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -76,6 +79,10 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     /** The completions of the application's futures, which the next flush runs. */
     private final List<Runnable> completions = new ArrayList<>();
 
+    /** The number of settlements that brokers have confirmed. */
+    private final Map<Action, Long> confirmed = new EnumMap<>(Action.class);
+
+    private long received;
     private State state = State.OPEN;
     private int credits;
     /** Whether the application has taken messages since the last grant. A stalled application does not prefetch. */
@@ -215,6 +222,18 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     }
 
     @Override
+    public QueueConsumerStats stats() {
+        synchronized (lock) {
+            return new QueueConsumerStats(
+                    received,
+                    confirmed.getOrDefault(Action.ACKNOWLEDGE, 0L),
+                    confirmed.getOrDefault(Action.RELEASE, 0L),
+                    confirmed.getOrDefault(Action.REJECT, 0L),
+                    leased.size());
+        }
+    }
+
+    @Override
     public CompletableFuture<Void> closeAsync() {
         beginClose();
         return closed.copy();
@@ -304,6 +323,9 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     CompletableFuture<Void> submit(Settlement action, long offset, Consumer<Optional<MillraceException>> onResult) {
         CompletableFuture<Void> result = new CompletableFuture<>();
         settlements.add(action, offset, error -> {
+            if (error.isEmpty()) {
+                confirmed.merge(action.getAction(), 1L, Long::sum);
+            }
             onResult.accept(error);
             completions.add(() -> error.ifPresentOrElse(result::completeExceptionally, () -> result.complete(null)));
         });
@@ -451,6 +473,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
                 TopicPartition partition = new TopicPartition(messages.getTopic(), messages.getPartition());
                 for (int i = 0; i < messages.getRecordsCount() && state != State.LEAVING; i++) {
                     Delivery delivery = new Delivery(DefaultQueueConsumer.this, messages, partition, i);
+                    received++;
                     leased.add(delivery);
                     buffered.add(delivery);
                 }

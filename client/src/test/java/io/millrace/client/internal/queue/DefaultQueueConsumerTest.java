@@ -4,6 +4,8 @@ import static io.millrace.client.ClientFixture.failureOf;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
@@ -12,6 +14,7 @@ import io.millrace.client.common.Transport;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.SessionStream;
 import io.millrace.client.internal.util.Timers;
+import io.millrace.client.metrics.QueueConsumerMetrics;
 import io.millrace.client.queue.MessageHandler;
 import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
@@ -68,6 +71,49 @@ class DefaultQueueConsumerTest {
     private FakeStream stream = new FakeStream(response -> {});
     private boolean confirming = true;
     private @Nullable ErrorCode connectError;
+
+    @Test
+    void metersCountOnlyConfirmedSettlements() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT);
+        var registry = new SimpleMeterRegistry();
+        new QueueConsumerMetrics(queue, Tags.empty()).bindTo(registry);
+        var received = queue.receiveAsync(7);
+        runTasks();
+        stream.deliver(0, 1, 2, 3, 4, 5, 6);
+        List<QueueMessage> messages = received.join();
+        var settled = CompletableFuture.allOf(
+                messages.get(3).ack(),
+                messages.get(1).release("busy"),
+                messages.get(2).release("busy"));
+        runTasks();
+        assertThat(settled).isCompleted();
+        confirming = false;
+        var refused = messages.get(0).reject("invalid");
+        runTasks();
+        stream.refuse(ErrorReason.UNKNOWN_TOPIC);
+        assertThat(refused).isCompletedExceptionally();
+
+        assertThat(registry.get("millrace.queue.consumer.messages.received")
+                        .functionCounter()
+                        .count())
+                .isEqualTo(7);
+        assertThat(registry.get("millrace.queue.consumer.messages.acknowledged")
+                        .functionCounter()
+                        .count())
+                .isEqualTo(1);
+        assertThat(registry.get("millrace.queue.consumer.messages.released")
+                        .functionCounter()
+                        .count())
+                .isEqualTo(2);
+        assertThat(registry.get("millrace.queue.consumer.messages.rejected")
+                        .functionCounter()
+                        .count())
+                .isZero();
+        assertThat(registry.get("millrace.queue.consumer.messages.in.flight")
+                        .gauge()
+                        .value())
+                .isEqualTo(3);
+    }
 
     @Test
     void creditsFollowDemandUpToTheInFlightLimit() {
