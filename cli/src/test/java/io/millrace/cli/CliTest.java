@@ -9,6 +9,8 @@ import com.sun.net.httpserver.HttpServer;
 import io.grpc.Status;
 import io.millrace.cli.support.Console;
 import io.millrace.client.FakeCluster;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.PartitionReplicas;
@@ -24,6 +26,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -113,6 +116,24 @@ class CliTest {
                         + "\"leader\":1,\"leaderTerm\":1,\"replicas\":[1,2,3],");
         assertThat(run("topic", "delete", "orders", "events").status()).isZero();
         assertThat(run("topic", "list").out()).isEmpty();
+    }
+
+    @Test
+    void topicDescribeReportsAHotPartition() {
+        cluster.createTopic("orders", 2);
+        assertThat(run("topic", "describe", "orders", "--json").out()).doesNotContain("hot");
+        try (MillraceClient client =
+                MillraceClient.builder().bootstrap(cluster.bootstrap()).build()) {
+            client.newProducer()
+                    .sendBatch(Collections.nCopies(
+                            10_000, ProducerRecord.of("orders", null).withPartition(1)))
+                    .join();
+        }
+
+        assertThat(run("topic", "describe", "orders").err())
+                .contains("partition 1 is hot: it has 100% of the 10000 records");
+        assertThat(run("topic", "describe", "orders", "--json").out())
+                .contains("\"hotPartition\":1,\"warnings\":[\"partition 1 is hot");
     }
 
     @Test

@@ -18,10 +18,12 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.TopicName;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
@@ -243,7 +245,7 @@ public final class TopicCommands implements Runnable {
         protected void run(MillraceClient client) {
             TopicDescription found = client.admin().describeTopic(topic);
             console.print(json ? Json.line(out -> write(out, found)) : table(found));
-            console.warn(found.warnings());
+            console.warn(warnings(found));
         }
 
         private static String table(TopicDescription topic) {
@@ -457,6 +459,12 @@ public final class TopicCommands implements Runnable {
         }
     }
 
+    private static List<String> warnings(TopicDescription topic) {
+        List<String> warnings = new ArrayList<>(topic.warnings());
+        HotPartition.find(topic.partitions()).ifPresent(hot -> warnings.add(hot.warning()));
+        return warnings;
+    }
+
     private static String formatSettings(Map<String, String> settings) {
         return settings.entrySet().stream()
                 .map(setting -> setting.getKey() + "=" + setting.getValue())
@@ -479,8 +487,12 @@ public final class TopicCommands implements Runnable {
             write(out, partition);
         }
         out.writeEndArray();
+        Optional<HotPartition> hot = HotPartition.find(topic.partitions());
+        if (hot.isPresent()) {
+            out.writeNumberField("hotPartition", hot.get().partition());
+        }
         out.writeArrayFieldStart("warnings");
-        for (String warning : topic.warnings()) {
+        for (String warning : warnings(topic)) {
             out.writeString(warning);
         }
         out.writeEndArray();
