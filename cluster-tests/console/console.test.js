@@ -23,7 +23,8 @@ const grpcurl = method => [
   '-cacert', `${DIR}/security/ca.pem`, '-cert', `${DIR}/security/client-admin/cert.pem`,
   '-key', `${DIR}/security/client-admin/key.pem`, '-d', '@', address(2, 'client'), `millrace.v1.${method}`,
 ];
-const grpc = (method, request) => JSON.parse(execFileSync('grpcurl', grpcurl(method), { input: JSON.stringify(request) }));
+const grpc = (method, request) =>
+  JSON.parse(execFileSync('grpcurl', grpcurl(method), { input: JSON.stringify(request) }));
 const produce = (partition, values, transaction) => grpc('MessageService/Produce', {
   topic: TOPIC, partition, transaction, records: { records: values.map(value => ({ value: base64(value) })) },
 });
@@ -57,7 +58,8 @@ const column = index => page.locator(`tbody td:nth-child(${index})`).allTextCont
 async function fill(fields, within = page) {
   for (const [label, value] of Object.entries(fields)) {
     const control = within.getByLabel(label, { exact: true });
-    await (await control.evaluate(node => node.tagName) === 'SELECT' ? control.selectOption(value) : control.fill(value));
+    const isSelect = await control.evaluate(node => node.tagName) === 'SELECT';
+    await (isSelect ? control.selectOption(value) : control.fill(value));
   }
 }
 
@@ -202,7 +204,8 @@ test('the message browser pages, seeks, filters and tails', async () => {
 });
 
 test('a group shows its lag, and resets offsets only after a preview', async () => {
-  const committed = () => grpc('GroupService/FetchOffsets', { group: GROUP }).offsets.find(one => one.partition === 1).offset;
+  const committed = () =>
+    grpc('GroupService/FetchOffsets', { group: GROUP }).offsets.find(one => one.partition === 1).offset;
   grpc('GroupService/CommitOffsets', { group: GROUP, offsets: [{ topic: TOPIC, partition: 1, offset: 23 }] });
   await follow('Consumer groups');
   await see(/^97$/, row(GROUP));
@@ -247,7 +250,8 @@ test('a route can be created, paused and deleted', async () => {
 });
 
 test('an open transaction can be aborted', async () => {
-  const { transaction } = grpc('TransactionService/BeginTransaction', { transactionalId: TOPIC, timeoutMillis: 600_000 });
+  const { transaction } =
+    grpc('TransactionService/BeginTransaction', { transactionalId: TOPIC, timeoutMillis: 600_000 });
   produce(2, ['uncommitted'], transaction);
   await follow('Transactions');
   await perform('Abort', {}, row(TOPIC));

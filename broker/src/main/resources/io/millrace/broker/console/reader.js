@@ -101,7 +101,8 @@ export class Reader {
   }
 
   async #fill(cursor) {
-    const { records, nextOffset } = await (this.backwards ? this.#before(cursor) : this.#fetch(cursor, cursor.position));
+    const { records, nextOffset } =
+      await (this.backwards ? this.#before(cursor) : this.#fetch(cursor, cursor.position));
     this.scanned += Math.abs(nextOffset - cursor.position);
     Object.assign(cursor, { buffer: records, position: nextOffset });
   }

@@ -9,7 +9,8 @@ const HEADER_LENGTH_MAX = 1000;
 const NULL = html`<i class="muted">null</i>`;
 
 /** Shows the start of a key or value on one line. */
-export const excerpt = base64 => base64 === null ? NULL : html`<code class="excerpt">${toText(base64.slice(0, 240))}<//>`;
+export const excerpt = base64 =>
+  base64 === null ? NULL : html`<code class="excerpt">${toText(base64.slice(0, 240))}<//>`;
 
 const shortened = text => text.length > HEADER_LENGTH_MAX ? `${text.slice(0, HEADER_LENGTH_MAX)}…` : text;
 
@@ -31,7 +32,8 @@ function Payload({ name, base64 }) {
     const data = toBytes(base64 ?? ''), shown = data.subarray(0, SHOWN_BYTES_MAX);
     const text = new TextDecoder().decode(shown, { stream: shown.length < data.length });
     const json = indentJson(text);
-    return { data, views: { Text: text, JSON: json?.length <= INDENTED_LENGTH_MAX ? json : null, Hex: hexDump(shown) } };
+    const indented = json?.length <= INDENTED_LENGTH_MAX ? json : null;
+    return { data, views: { Text: text, JSON: indented, Hex: hexDump(shown) } };
   }, [base64]);
   if (base64 === null) return html`<h3>${name} ${NULL}</h3>`;
   const view = chosen ?? (views.JSON ? 'JSON' : /[\0-\x08\ufffd]/.test(views.Text) ? 'Hex' : 'Text');
@@ -40,7 +42,8 @@ function Payload({ name, base64 }) {
       <div class="row">
         <h3 class="grow">${name} <span class="muted">${bytes(data.length)}</span></h3>
         ${Object.keys(views).map(one => html`
-          <button aria-pressed=${one === view} disabled=${views[one] === null} onClick=${() => choose(one)}>${one}<//>`)}
+          <button aria-pressed=${one === view} disabled=${views[one] === null}
+            onClick=${() => choose(one)}>${one}<//>`)}
       </div>
       <pre tabindex="0" class=${view === 'Hex' ? '' : 'wrap'}>${view === 'Hex' ? views.Hex : chunks(views[view])}</pre>
       ${data.length > SHOWN_BYTES_MAX && html`<p class="muted">Only the first ${bytes(SHOWN_BYTES_MAX)} are shown.</p>`}

@@ -147,7 +147,8 @@ export function Field({ label, hint, options, initial, wide, ...props }) {
     </label>`;
 }
 
-export const Check = ({ label, ...props }) => html`<label class="row"><input type="checkbox" ...${props} />${label}<//>`;
+export const Check = ({ label, ...props }) =>
+  html`<label class="row"><input type="checkbox" ...${props} />${label}<//>`;
 
 /** Returns a submit handler that passes the form's values by name. */
 export const submitting = handle => event => {

@@ -71,7 +71,8 @@ function ResetOffsets({ group, partitions }) {
     ]} empty="No offset would change." />`;
   const topics = Object.fromEntries([['', 'All topics'], ...partitions.map(({ topic }) => [topic, topic])]);
   return html`
-    <${Action} label="Reset offsets" danger preview=${preview} run=${values => change('reset-offsets', request(values))}>
+    <${Action} label="Reset offsets" danger preview=${preview}
+      run=${values => change('reset-offsets', request(values))}>
       <p>Stop the group's consumers first.</p>
       <${Field} label="Topic" name="topic" options=${topics} initial="" />
       <${Position} />

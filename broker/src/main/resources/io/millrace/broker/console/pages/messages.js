@@ -53,7 +53,8 @@ export function Messages({ topic, partitionCount, parameters }) {
   return html`
     <${Card}>
       <form class="row query" onSubmit=${submitting(search)}>
-        <${Field} label="Start" name="from" options=${STARTS} initial=${from} onChange=${e => setStart(e.target.value)} />
+        <${Field} label="Start" name="from" options=${STARTS} initial=${from}
+          onChange=${e => setStart(e.target.value)} />
         ${start === 'offset' && html`
           <${Field} label="Offset" name="at" type="number" min="0" initial=${from === start ? at : 0} required />`}
         ${start === 'time' && html`

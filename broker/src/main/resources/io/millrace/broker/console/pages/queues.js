@@ -20,7 +20,9 @@ function QueueList() {
         ['Share group', one => one.group, name => link('queues', name)],
         ['State', stateOf, badge],
         ['Members', one => one.members],
-      ]} empty="There are no share groups that you can see. Start one with: millrace queue consume TOPIC --group NAME" />`)}
+      ]}
+        empty="There are no share groups that you can see. Start one with: millrace queue consume TOPIC --group NAME"
+      />`)}
     <//><//>`;
 }
 
@@ -41,7 +43,8 @@ function Queue({ group, tab }) {
             'State': badge(stateOf(data)), 'Backlog': total('backlog'), 'In flight': total('leased'),
             'Retrying': total('delayed'), 'Dead-lettered': total('deadLettered'),
           }} />
-          <${Tabs} base=${['queues', group]} names=${['progress', 'in-flight', 'dead-letters', 'settings']} current=${tab} />
+          <${Tabs} base=${['queues', group]}
+            names=${['progress', 'in-flight', 'dead-letters', 'settings']} current=${tab} />
           ${tab === 'progress' && html`<${Progress} ...${data} />`}
           ${tab === 'in-flight' && html`<${InFlight} group=${group} />`}
           ${tab === 'dead-letters' && (topics.length

@@ -3,7 +3,8 @@ import { words } from '../format.js';
 import { Action, badge, Card, Check, Empty, Field, html, loaded, Page, Table } from '../ui.js';
 
 const options = constants => Object.fromEntries(constants.split(' ').map(constant => [constant, words(constant)]));
-const OPERATIONS = options('READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE ALL');
+const OPERATIONS =
+  options('READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE ALL');
 
 const Password = () =>
   html`<${Field} label="Password" name="password" type="password" autocomplete="new-password" required />`;
@@ -21,7 +22,7 @@ function Users() {
       run=${values => change('create-user', { ...values, superUser: Boolean(values.superUser) })}>
       <${Field} label="Name" name="name" required />
       <${Password} />
-      <${Check} label="Super user, to whom no ACL applies" name="superUser" />
+      <${Check} label="Super user (ACLs do not apply)" name="superUser" />
     <//>`;
   return html`
     <${Card} title="Users" actions=${create}>${loaded(list, ({ users }) => html`

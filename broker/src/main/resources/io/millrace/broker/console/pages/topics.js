@@ -2,7 +2,8 @@ import { useState } from '../lib/hooks.js';
 import { change, get, query, useLoad } from '../api.js';
 import { bytes, count, duration, parsePairs, plural, sum, time } from '../format.js';
 import {
-  Action, badge, Card, Check, Facts, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs, Warnings,
+  Action, badge, Card, Check, Facts, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs,
+  Warnings,
 } from '../ui.js';
 import { Messages, Produce } from './messages.js';
 import { Partition } from './partition.js';
@@ -105,8 +106,10 @@ function Scheduled({ topic }) {
   const list = useLoad(() => get('topics', topic, 'scheduled'));
   return html`
     <${Card} title="Scheduled messages">${loaded(list, ({ messages, total }) => html`
-      ${total > messages.length && html`<p class="muted">The first ${messages.length} of ${plural(total, 'message')}.</p>`}
-      <${Table} rows=${messages} id=${one => one.id} empty="No delayed or half messages wait for this topic." columns=${[
+      ${total > messages.length &&
+        html`<p class="muted">The first ${messages.length} of ${plural(total, 'message')}.</p>`}
+      <${Table} rows=${messages} id=${one => one.id}
+        empty="No delayed or half messages wait for this topic." columns=${[
         ['Id', one => one.id],
         ['State', one => one.state, badge],
         ['Due', one => time(one.deliverAtMillis)],

@@ -61,7 +61,8 @@ function Broker({ id, client, alive, state, isController, replicas }) {
     : replicas;
   const leaders = replicas.filter(replica => replica.role === 'leader').length;
   return html`
-    <${Card} title="Broker ${id}" actions=${[alive && isController && badge('CONTROLLER'), badge(alive ? state : 'DOWN')]}>
+    <${Card} title="Broker ${id}"
+      actions=${[alive && isController && badge('CONTROLLER'), badge(alive ? state : 'DOWN')]}>
       <p class="muted">${client} · ${plural(leaders, 'leader')} · ${plural(replicas.length, 'replica')}</p>
       ${!replicas.length && html`<${Empty}>No replicas of the selected topics.<//>`}
       <div class="placement ${alive ? '' : 'down'}">
@@ -72,6 +73,7 @@ function Broker({ id, client, alive, state, isController, replicas }) {
               aria-label="${topic}-${partition}, ${role}">${partition}</a>`)}
           </div>`)}
       </div>
-      ${drawn !== replicas && html`<p class="muted">${count(replicas.length - DRAWN_MAX)} more. Search for a topic.</p>`}
+      ${drawn !== replicas &&
+        html`<p class="muted">${count(replicas.length - DRAWN_MAX)} more. Search for a topic.</p>`}
     <//>`;
 }

@@ -52,7 +52,8 @@ function Result({ request }) {
       </div>
     <//>
     <${Card} title="Consumer groups">
-      <${Table} rows=${trace.consumerGroups} empty="No consumer group that you can see reads this partition." columns=${[
+      <${Table} rows=${trace.consumerGroups}
+        empty="No consumer group that you can see reads this partition." columns=${[
         ['Group', one => one.group, name => link('groups', name)],
         ['State', one => one.passed ? 'PASSED' : 'NOT_PASSED', badge],
         ['Details', one => sentence(one.summary)],
