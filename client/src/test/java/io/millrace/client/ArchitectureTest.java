@@ -56,10 +56,10 @@ class ArchitectureTest {
 
     /** Jackson is optional, so the rest of the client must load without it. */
     @Test
-    void onlyJsonSerdeUsesJackson() {
+    void onlyJsonSerdeAndEventBusUseJackson() {
         noClasses()
                 .that()
-                .doNotBelongToAnyOf(JsonSerde.class)
+                .doNotBelongToAnyOf(JsonSerde.class, EventBus.class)
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("com.fasterxml..")
@@ -93,7 +93,7 @@ class ArchitectureTest {
     @Test
     void publicClassesHavePublicConstructors() {
         List<Class<?>> withFactories =
-                List.of(MillraceClient.class, MillraceClient.Builder.class, Serdes.class, JsonSerde.class);
+                List.of(MillraceClient.class, MillraceClient.Builder.class, Serdes.class, JsonSerde.class, EventBus.class, EventBus.Builder.class);
         for (JavaClass javaClass : CLASSES) {
             Class<?> type = javaClass.reflect();
             if (isVisible(type.getModifiers())
