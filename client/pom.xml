@@ -38,10 +38,15 @@
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
     </dependency>
-    <!-- Only JsonSerde needs it. An application that uses that class adds the dependency itself. -->
+    <!-- Only JsonSerde and EventBus need Jackson. An application that uses them adds the dependencies itself. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.datatype</groupId>
+      <artifactId>jackson-datatype-jsr310</artifactId>
       <optional>true</optional>
     </dependency>
     <!-- Only the package io.millrace.client.metrics needs it. -->

@@ -12,6 +12,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
+import io.millrace.client.eventbus.EventBus;
 import io.millrace.client.serialization.JsonSerde;
 import io.millrace.client.serialization.Serdes;
 import io.millrace.client.tracing.OpenTelemetryTracing;
@@ -56,10 +57,10 @@ class ArchitectureTest {
 
     /** Jackson is optional, so the rest of the client must load without it. */
     @Test
-    void onlyJsonSerdeUsesJackson() {
+    void onlyJsonSerdeAndEventBusUseJackson() {
         noClasses()
                 .that()
-                .doNotBelongToAnyOf(JsonSerde.class)
+                .doNotBelongToAnyOf(JsonSerde.class, EventBus.class)
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage("com.fasterxml..")
@@ -92,8 +93,13 @@ class ArchitectureTest {
     /** An application that fakes a client must be able to create its results and errors. */
     @Test
     void publicClassesHavePublicConstructors() {
-        List<Class<?>> withFactories =
-                List.of(MillraceClient.class, MillraceClient.Builder.class, Serdes.class, JsonSerde.class);
+        List<Class<?>> withFactories = List.of(
+                MillraceClient.class,
+                MillraceClient.Builder.class,
+                Serdes.class,
+                JsonSerde.class,
+                EventBus.class,
+                EventBus.Builder.class);
         for (JavaClass javaClass : CLASSES) {
             Class<?> type = javaClass.reflect();
             if (isVisible(type.getModifiers())
