@@ -12,6 +12,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
+import io.millrace.client.eventbus.EventBus;
 import io.millrace.client.serialization.JsonSerde;
 import io.millrace.client.serialization.Serdes;
 import io.millrace.client.tracing.OpenTelemetryTracing;
@@ -92,8 +93,13 @@ class ArchitectureTest {
     /** An application that fakes a client must be able to create its results and errors. */
     @Test
     void publicClassesHavePublicConstructors() {
-        List<Class<?>> withFactories =
-                List.of(MillraceClient.class, MillraceClient.Builder.class, Serdes.class, JsonSerde.class, EventBus.class, EventBus.Builder.class);
+        List<Class<?>> withFactories = List.of(
+                MillraceClient.class,
+                MillraceClient.Builder.class,
+                Serdes.class,
+                JsonSerde.class,
+                EventBus.class,
+                EventBus.Builder.class);
         for (JavaClass javaClass : CLASSES) {
             Class<?> type = javaClass.reflect();
             if (isVisible(type.getModifiers())

@@ -1,6 +1,21 @@
 package io.millrace.samples;
 
+import io.millrace.client.MillraceClient;
+import io.millrace.client.eventbus.EventBus;
+import io.millrace.client.queue.QueueSettings;
+import java.lang.management.ManagementFactory;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 /**
  * A benchmark of the event bus with bursts of events. It checks that every event is handled in its aggregate's order.
@@ -13,6 +28,10 @@ public final class EventBusBenchmarkSample {
     private static final List<Integer> BURSTS = List.of(300, 800, 1500, 3000);
     private static final int EVENTS_PER_AGGREGATE = 3;
     private static final String DETAILS = "0123456789".repeat(20);
+
+    /** Each refill of the prefetch buffer waits for replication, so handlers that do little work need a large one. */
+    private static final QueueSettings FAST_HANDLERS =
+            EventBus.DEFAULT_QUEUE_SETTINGS.withPrefetch(2000).withInFlightMax(4000);
 
     record OrderChanged(int order, int version, long publishedNanos, String details) {}
 
@@ -49,15 +68,20 @@ public final class EventBusBenchmarkSample {
     private EventBusBenchmarkSample() {}
 
     public static void main(String[] args) {
-        List<Integer> paces = args.length > 1 ? Stream.of(args).skip(1).map(Integer::valueOf).toList() : List.of(0);
+        List<Integer> paces =
+                args.length > 1 ? Stream.of(args).skip(1).map(Integer::valueOf).toList() : List.of(0);
         Sample.run(args, client -> new EventBusBenchmarkSample().run(client, paces));
     }
 
     private void run(MillraceClient client, List<Integer> paces) {
         String name = "sample-bursts-" + UUID.randomUUID();
         Sample.createTopic(client, name, 1);
-        try (EventBus bus = EventBus.builder(client, name).route(OrderChanged.class, name, OrderChanged::order).build()) {
-            bus.subscribe(name, OrderChanged.class, event -> burst.handle(event)).join();
+        try (EventBus bus = EventBus.builder(client, name)
+                .queueSettings(FAST_HANDLERS)
+                .route(OrderChanged.class, name, OrderChanged::order)
+                .build()) {
+            bus.subscribe(name, OrderChanged.class, event -> burst.handle(event))
+                    .join();
             System.out.println(" pace  events  events/s  mean ms   p99 ms  success %  heap MB");
             for (int pace : paces) {
                 BURSTS.forEach(events -> measure(bus, events, pace));
@@ -80,14 +104,25 @@ public final class EventBusBenchmarkSample {
             int order = current.firstOrder + i % current.orders;
             var unused = bus.publishAsync(new OrderChanged(order, i / current.orders, dueNanos, DETAILS));
         }
-        boolean complete = current.done.completeOnTimeout(false, 2, TimeUnit.MINUTES).join();
+        boolean complete =
+                current.done.completeOnTimeout(false, 2, TimeUnit.MINUTES).join();
         double seconds = (System.nanoTime() - startNanos) / 1e9;
-        double[] millis = current.latencyNanos.stream().mapToDouble(nanos -> nanos / 1e6).sorted().toArray();
+        double[] millis = current.latencyNanos.stream()
+                .mapToDouble(nanos -> nanos / 1e6)
+                .sorted()
+                .toArray();
         Sample.require(millis.length > 0, "events are delivered");
         var memory = ManagementFactory.getMemoryMXBean();
         memory.gc();
-        System.out.printf(Locale.ROOT, "%5d %7d %9.0f %8.1f %8.1f %10.2f %8.1f%n", pace, events, millis.length / seconds,
-                Arrays.stream(millis).sum() / millis.length, millis[millis.length * 99 / 100], 100.0 * millis.length / events,
+        System.out.printf(
+                Locale.ROOT,
+                "%5d %7d %9.0f %8.1f %8.1f %10.2f %8.1f%n",
+                pace,
+                events,
+                millis.length / seconds,
+                Arrays.stream(millis).sum() / millis.length,
+                millis[millis.length * 99 / 100],
+                100.0 * millis.length / events,
                 memory.getHeapMemoryUsage().getUsed() / 1e6);
         Sample.require(complete, "every event is handled in its aggregate's order");
     }

@@ -1,3 +1,15 @@
+package io.millrace.samples;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.eventbus.EventBus;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
 /** Two services on an event bus. Shipping reacts to the shop's events in order, although one of them needs a retry. */
 public final class EventBusSample {
     private static final String TOPIC = "sample-order-events";
@@ -22,19 +34,23 @@ public final class EventBusSample {
         Map<UUID, List<String>> parcels = new ConcurrentHashMap<>();
         CompletableFuture<List<String>> shipped = new CompletableFuture<>();
 
-        try (EventBus shop = EventBus.builder(client, "sample-shop").route(OrderEvent.class, TOPIC, OrderEvent::orderId).build();
+        try (EventBus shop = EventBus.builder(client, "sample-shop")
+                        .route(OrderEvent.class, TOPIC, OrderEvent::orderId)
+                        .build();
                 EventBus shipping = EventBus.builder(client, "sample-shipping").build()) {
             shipping.subscribeEnvelopes(TOPIC, OrderPlaced.class, envelope -> {
-                System.out.println(envelope);
-                if (envelope.deliveryCount() == 1) {
-                    throw new IOException("the warehouse is busy"); // OrderPaid waits for the retry
-                }
-                parcels.put(envelope.event().orderId(), envelope.event().items());
-            }).join();
+                        System.out.println(envelope);
+                        if (envelope.deliveryCount() == 1) {
+                            throw new IOException("the warehouse is busy"); // OrderPaid waits for the retry
+                        }
+                        parcels.put(envelope.event().orderId(), envelope.event().items());
+                    })
+                    .join();
             shipping.subscribe(TOPIC, OrderPaid.class, paid -> {
-                System.out.println(paid);
-                shipped.complete(parcels.getOrDefault(paid.orderId(), List.of()));
-            }).join();
+                        System.out.println(paid);
+                        shipped.complete(parcels.getOrDefault(paid.orderId(), List.of()));
+                    })
+                    .join();
 
             UUID orderId = UUID.randomUUID();
             shop.publish(new OrderPlaced(orderId, List.of("tea")));

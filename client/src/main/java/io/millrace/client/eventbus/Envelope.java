@@ -1,7 +1,8 @@
 package io.millrace.client.eventbus;
 
-import org.jspecify.annotations.Nullable;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
 /**
  * A received event with its CloudEvents attributes.
  *
@@ -14,4 +15,11 @@ import java.time.Instant;
  * @param deliveryCount 1 for the first delivery
  * @param event the event
  */
-public record Envelope<T>(String id, String source, String type, @Nullable String aggregateId, Instant time, int deliveryCount, T event) {}
+public record Envelope<T>(
+        String id,
+        String source,
+        String type,
+        @Nullable String aggregateId,
+        Instant time,
+        int deliveryCount,
+        T event) {}

@@ -1,41 +1,41 @@
 package io.millrace.client.eventbus;
 
-import org.slf4j.LoggerFactory;
-import java.util.stream.Stream;
-import java.util.Set;
-import java.lang.reflect.Modifier;
-import io.millrace.client.internal.network.Futures;
-import java.util.List;
-import io.millrace.client.queue.QueueConsumer;
-import io.millrace.client.common.MillraceException;
-import java.util.Map;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import io.millrace.client.internal.util.ClientThreads;
-import java.util.function.Function;
-import java.util.Objects;
-import io.millrace.client.producer.SendResult;
-import java.util.HashSet;
-import io.millrace.client.serialization.JsonSerde;
-import java.time.Duration;
-import io.millrace.client.MillraceClient;
-import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.Producer;
-import io.millrace.client.common.ErrorCode;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.client.producer.BatchCompression;
-import io.millrace.client.queue.QueueSettings;
-import io.millrace.client.internal.util.Durations;
-import org.slf4j.Logger;
 import com.fasterxml.jackson.databind.DeserializationFeature;
-import java.util.concurrent.atomic.LongAdder;
-import io.millrace.client.producer.ProducerRecord;
-import java.util.ArrayList;
-import java.util.HashMap;
-import io.millrace.client.producer.RecordMetadata;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
 import io.millrace.client.eventbus.EventDispatcher.Binding;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.client.internal.util.Durations;
+import io.millrace.client.producer.BatchCompression;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.RecordMetadata;
+import io.millrace.client.producer.SendResult;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueSettings;
+import io.millrace.client.serialization.JsonSerde;
+import java.lang.reflect.Modifier;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A publisher and subscriber of typed events, which are stored as CloudEvents with JSON data. Thread-safe.
@@ -54,7 +54,8 @@ public final class EventBus implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(EventBus.class);
 
     /** The default settings of each topic's consumer: 8 workers, and a prefetch of 256 events. */
-    public static final QueueSettings DEFAULT_QUEUE_SETTINGS = QueueSettings.DEFAULT.withWorkers(8).withPrefetch(256);
+    public static final QueueSettings DEFAULT_QUEUE_SETTINGS =
+            QueueSettings.DEFAULT.withWorkers(8).withPrefetch(256);
 
     private record Route(Class<?> type, String topic, Function<Object, String> aggregateId) {}
 
@@ -182,12 +183,14 @@ public final class EventBus implements AutoCloseable {
      * @param handler the handler
      * @return a future that completes when the subscription is live
      */
-    public <T> CompletableFuture<Void> subscribeEnvelopes(String topic, Class<T> type, EventHandler<Envelope<T>> handler) {
+    public <T> CompletableFuture<Void> subscribeEnvelopes(
+            String topic, Class<T> type, EventHandler<Envelope<T>> handler) {
         Map<String, Binding<?>> bindings = new HashMap<>();
         for (Class<?> concrete : concreteTypes(type)) {
             Binding<T> binding = new Binding<>(JsonSerde.of(mapper, concrete.asSubclass(type)), handler);
             if (bindings.put(typeName(concrete), binding) != null) {
-                throw new IllegalArgumentException("Two event types have the name '" + typeName(concrete) + "'. Rename one with Builder.typeName");
+                throw new IllegalArgumentException(
+                        "Two event types have the name '" + typeName(concrete) + "'. Rename one with Builder.typeName");
             }
         }
         synchronized (lock) {
@@ -207,8 +210,15 @@ public final class EventBus implements AutoCloseable {
      */
     public EventBusStats stats() {
         synchronized (lock) {
-            return new EventBusStats(published.sum(), publishFailed.sum(), counters.handled.sum(), counters.handlerFailed.sum(),
-                    counters.handlerNanos.sum(), counters.malformed.sum(), counters.unhandled.sum(), consumers.size());
+            return new EventBusStats(
+                    published.sum(),
+                    publishFailed.sum(),
+                    counters.handled.sum(),
+                    counters.handlerFailed.sum(),
+                    counters.handlerNanos.sum(),
+                    counters.malformed.sum(),
+                    counters.unhandled.sum(),
+                    consumers.size());
         }
     }
 
@@ -222,7 +232,9 @@ public final class EventBus implements AutoCloseable {
             for (QueueConsumer consumer : open) {
                 var unused = consumer.closeAsync();
             }
-            subscriptions.values().forEach(subscription -> subscription.dispatcher().setGrace(Duration.ZERO));
+            subscriptions
+                    .values()
+                    .forEach(subscription -> subscription.dispatcher().setGrace(Duration.ZERO));
         }
         open.forEach(QueueConsumer::close);
         producer.close(); // Last, because handlers may publish.
@@ -238,12 +250,14 @@ public final class EventBus implements AutoCloseable {
                 String type = typeName(event.getClass());
                 String aggregateId = route.aggregateId().apply(event);
                 if (aggregateId.isEmpty()) {
-                    throw new IllegalArgumentException("Cannot publish " + type + ": its aggregate id is null or empty");
+                    throw new IllegalArgumentException(
+                            "Cannot publish " + type + ": its aggregate id is null or empty");
                 }
                 return codec.encode(route.topic(), type, aggregateId, event);
             }
         }
-        throw new IllegalArgumentException("Cannot publish " + event.getClass().getName() + ": it has no topic. Set one with Builder.route");
+        throw new IllegalArgumentException(
+                "Cannot publish " + event.getClass().getName() + ": it has no topic. Set one with Builder.route");
     }
 
     private String typeName(Class<?> type) {
@@ -259,14 +273,17 @@ public final class EventBus implements AutoCloseable {
             Stream.of(type.getPermittedSubclasses()).forEach(subtype -> types.addAll(concreteTypes(subtype)));
         }
         if (types.isEmpty()) {
-            throw new IllegalArgumentException("Cannot list the subtypes of " + type.getName() + ". Make it sealed, or subscribe to each subtype");
+            throw new IllegalArgumentException(
+                    "Cannot list the subtypes of " + type.getName() + ". Make it sealed, or subscribe to each subtype");
         }
         return types;
     }
 
     private Subscription startSubscription(String topic) {
         Subscription subscription = new Subscription(new EventDispatcher(counters), new CompletableFuture<>());
-        ClientThreads.named("millrace-event-bus").newThread(() -> join(topic, subscription)).start();
+        ClientThreads.named("millrace-event-bus")
+                .newThread(() -> join(topic, subscription))
+                .start();
         return subscription;
     }
 
@@ -314,14 +331,19 @@ public final class EventBus implements AutoCloseable {
                 throw e;
             }
             String message = "Cannot make share group '" + service + "' key-ordered: " + e.getMessage()
-                    + ". Grant the permission, or have an administrator run: millrace queue configure " + service + " --config ordering=key";
+                    + ". Grant the permission, or have an administrator run: millrace queue configure " + service
+                    + " --config ordering=key";
             throw new MillraceException(e.errorCode(), message, e.metadata(), false, null, e);
         }
     }
 
     private boolean isKeyOrdered() {
         try {
-            return "key".equals(client.queueAdmin().describeGroup(service).settings().get("ordering"));
+            return "key"
+                    .equals(client.queueAdmin()
+                            .describeGroup(service)
+                            .settings()
+                            .get("ordering"));
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.UNKNOWN_GROUP) {
                 throw e;

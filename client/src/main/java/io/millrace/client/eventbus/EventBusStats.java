@@ -12,4 +12,12 @@ package io.millrace.client.eventbus;
  * @param unhandled the deliveries that were released because their type had no handler
  * @param topics the topics that are subscribed now
  */
-public record EventBusStats(long published, long publishFailed, long handled, long handlerFailed, long handlerNanos, long malformed, long unhandled, int topics) {}
+public record EventBusStats(
+        long published,
+        long publishFailed,
+        long handled,
+        long handlerFailed,
+        long handlerNanos,
+        long malformed,
+        long unhandled,
+        int topics) {}

@@ -1,21 +1,21 @@
 package io.millrace.client.eventbus;
 
-import java.net.URLEncoder;
-import io.millrace.client.queue.QueueMessage;
-import java.util.UUID;
-import java.time.Instant;
-import io.millrace.client.producer.ProducerRecord;
-import io.millrace.protocol.record.Header;
 import io.millrace.client.consumer.ConsumerRecord;
-import java.util.List;
-import java.nio.charset.StandardCharsets;
-import io.millrace.client.serialization.SerializationException;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.serialization.Deserializer;
 import io.millrace.client.serialization.JsonSerde;
+import io.millrace.client.serialization.SerializationException;
 import io.millrace.protocol.Bytes;
-import java.util.concurrent.atomic.AtomicLong;
+import io.millrace.protocol.record.Header;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** The conversion between events and records: CloudEvents 1.0, Kafka protocol binding, section 3.2 (binary mode). */
 final class EventCodec {
@@ -40,7 +40,9 @@ final class EventCodec {
         Instant now = Instant.now();
         Bytes key = Bytes.utf8(aggregateId);
         List<Header> headers = List.of(
-                SPEC_VERSION, CONTENT_TYPE, source,
+                SPEC_VERSION,
+                CONTENT_TYPE,
+                source,
                 header("ce_id", idPrefix + sequence.incrementAndGet()),
                 header("ce_type", type),
                 header("ce_time", now.toString()),
@@ -62,14 +64,22 @@ final class EventCodec {
         if (event == null) {
             throw new SerializationException("The event has no data", null);
         }
-        return new Envelope<>(required(record, "ce_id"), required(record, "ce_source"), type(record),
-                key == null ? null : key.toUtf8(), time(record), message.deliveryCount(), event);
+        return new Envelope<>(
+                required(record, "ce_id"),
+                required(record, "ce_source"),
+                type(record),
+                key == null ? null : key.toUtf8(),
+                time(record),
+                message.deliveryCount(),
+                event);
     }
 
     private static Instant time(ConsumerRecord record) {
         String time = Header.lastText(record.headers(), "ce_time", ATTRIBUTE_BYTES_MAX);
         try {
-            return time == null ? Instant.ofEpochMilli(record.timestampMillis()) : OffsetDateTime.parse(time).toInstant();
+            return time == null
+                    ? Instant.ofEpochMilli(record.timestampMillis())
+                    : OffsetDateTime.parse(time).toInstant();
         } catch (DateTimeParseException e) {
             throw new SerializationException("The header ce_time is not an RFC 3339 timestamp: " + time, e);
         }
@@ -78,7 +88,10 @@ final class EventCodec {
     private static String required(ConsumerRecord record, String name) {
         String value = Header.lastText(record.headers(), name, ATTRIBUTE_BYTES_MAX);
         if (value == null || value.isEmpty()) {
-            throw new SerializationException("The record is not a binary-mode CloudEvent: it needs the header " + name + " with 1 to " + ATTRIBUTE_BYTES_MAX + " bytes", null);
+            throw new SerializationException(
+                    "The record is not a binary-mode CloudEvent: it needs the header " + name + " with 1 to "
+                            + ATTRIBUTE_BYTES_MAX + " bytes",
+                    null);
         }
         return value;
     }

@@ -1,18 +1,19 @@
 package io.millrace.client.eventbus;
 
-import java.util.HashMap;
 import io.millrace.client.queue.MessageHandler;
-import org.slf4j.LoggerFactory;
-import java.util.Map;
-import io.millrace.client.serialization.SerializationException;
-import io.millrace.client.serialization.Deserializer;
-import java.util.Objects;
-import java.time.Duration;
 import io.millrace.client.queue.QueueMessage;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
+import io.millrace.client.serialization.Deserializer;
+import io.millrace.client.serialization.SerializationException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
 /** The handlers of one topic, by event type. They share one consumer, which keeps the order across types. Thread-safe. */
 final class EventDispatcher implements MessageHandler {
     private static final Logger LOG = LoggerFactory.getLogger(EventDispatcher.class);
@@ -40,7 +41,9 @@ final class EventDispatcher implements MessageHandler {
     synchronized void add(Map<String, Binding<?>> added, Duration grace) {
         for (String type : added.keySet()) {
             if (bindings.containsKey(type)) {
-                throw new IllegalStateException("Event type '" + type + "' already has a handler on this topic. For a second handler, use a bus with another service name");
+                throw new IllegalStateException(
+                        "Event type '" + type
+                                + "' already has a handler on this topic. For a second handler, use a bus with another service name");
             }
         }
         bindings.putAll(added);

@@ -1,11 +1,12 @@
 package io.millrace.client.metrics;
 
-import io.millrace.client.eventbus.EventBusStats;
-import io.micrometer.core.instrument.Tag;
-import io.millrace.client.eventbus.EventBus;
-import java.util.function.ToDoubleFunction;
-import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tag;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import io.millrace.client.eventbus.EventBus;
+import io.millrace.client.eventbus.EventBusStats;
+import java.util.function.ToDoubleFunction;
+
 /** The meters {@code millrace.eventbus.*}, which read {@link EventBus#stats()}. Thread-safe. */
 public final class EventBusMetrics implements MeterBinder, AutoCloseable {
     private final MeterSet<EventBus> meters;
@@ -29,8 +30,12 @@ public final class EventBusMetrics implements MeterBinder, AutoCloseable {
         meters.counter(registry, "events.malformed", "Unreadable events", ofStats(EventBusStats::malformed));
         meters.counter(registry, "events.unhandled", "Deliveries without a handler", ofStats(EventBusStats::unhandled));
         meters.gauge(registry, "topics.subscribed", "Subscribed topics", ofStats(EventBusStats::topics));
-        meters.timer(registry, "handler.duration", "Duration of handler calls",
-                bus -> bus.stats().handled() + bus.stats().handlerFailed(), bus -> bus.stats().handlerNanos() / 1e3);
+        meters.timer(
+                registry,
+                "handler.duration",
+                "Duration of handler calls",
+                bus -> bus.stats().handled() + bus.stats().handlerFailed(),
+                bus -> bus.stats().handlerNanos() / 1e3);
     }
 
     private static ToDoubleFunction<EventBus> ofStats(ToDoubleFunction<EventBusStats> field) {
