@@ -4,6 +4,7 @@ import akka.Done;
 import akka.NotUsed;
 import akka.japi.Pair;
 import akka.stream.ActorAttributes;
+import akka.stream.Supervision;
 import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
@@ -20,7 +21,8 @@ import java.util.function.Function;
 
 /**
  * The stages that write records. Each run has its own producer. They apply back-pressure while its buffer is full or
- * 10,000 elements are unacknowledged. A record that fails after the producer's retries fails the stream.
+ * 10,000 elements are unacknowledged. A record that fails after the producer's retries fails the stream,
+ * whatever its supervision strategy.
  */
 public final class Producers {
     private static final int IN_FLIGHT_MAX = 10_000;
@@ -48,7 +50,9 @@ public final class Producers {
                             return Optional.empty();
                         })
                 .async(ActorAttributes.IODispatcher().dispatcher()) // because send and close can block
-                .mapAsync(IN_FLIGHT_MAX, result -> result);
+                .mapAsync(IN_FLIGHT_MAX, result -> result)
+                // An inherited "resume" would drop a failed record, and a committer would then pass it.
+                .addAttributes(ActorAttributes.withSupervisionStrategy(Supervision.getStoppingDecider()));
     }
 
     private static <T> CompletionStage<Result<T>> send(Producer producer, T element, List<ProducerRecord> records) {

@@ -84,6 +84,25 @@ class ConsumersTest extends StreamTestBase {
     }
 
     @Test
+    void resumingStreamDoesNotCommitPastAFailedWrite() {
+        write(0, numbers(0, 2));
+        ProducerRecord tooLarge = ProducerRecord.of(output, Bytes.wrap(new byte[20 << 20]));
+        var running = source.take(2)
+                .via(Producers.flow(
+                        CLIENT,
+                        ProducerSettings.DEFAULT,
+                        message -> List.of(message.record().offset() == 0 ? tooLarge : copy(message.record()))))
+                .map(result -> result.passThrough().committableOffset())
+                .toMat(Committer.sink(), DrainingControl::new)
+                .withAttributes(ActorAttributes.withSupervisionStrategy(Supervision.getResumingDecider()))
+                .run(SYSTEM);
+
+        assertThatThrownBy(() -> join(running.streamCompletion())).hasCauseInstanceOf(MillraceException.class);
+        join(running.control().shutdown());
+        assertThat(committed()).isZero();
+    }
+
+    @Test
     void drainingCommitsTheMessagesInFlightAndLeavesTheGroup() throws InterruptedException {
         write(0, numbers(0, 100));
         CountDownLatch inFlight = new CountDownLatch(5);

@@ -14,6 +14,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.TypedRecord;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.TransactionSettings;
+import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -91,6 +92,16 @@ class TransactionalTest extends StreamTestBase {
         gate.completeExceptionally(new IOException("planted"));
 
         assertThatThrownBy(() -> join(running.streamCompletion())).hasCauseInstanceOf(IOException.class);
+        assertAbortedAndRepeatedOnce(running.control());
+    }
+
+    @Test
+    void refusedRecordAbortsTheTransaction() {
+        var running = startAndHold(KillSwitches.shared("unused"));
+
+        gate.complete(List.of(ProducerRecord.of(output, Bytes.wrap(new byte[20 << 20]))));
+
+        assertThatThrownBy(() -> join(running.drainAndShutdown())).hasCauseInstanceOf(MillraceException.class);
         assertAbortedAndRepeatedOnce(running.control());
     }
 
