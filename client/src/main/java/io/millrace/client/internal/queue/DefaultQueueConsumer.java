@@ -88,6 +88,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
     /** Whether the application has taken messages since the last grant. A stalled application does not prefetch. */
     private boolean consumed;
 
+    private boolean consumedSinceTick;
     private boolean flushScheduled;
     private boolean tickScheduled;
     private volatile @Nullable HandlerPool handlers;
@@ -345,6 +346,7 @@ public final class DefaultQueueConsumer implements QueueConsumer {
             if (next.startProcessing(nowNanos)) {
                 taken.add(next);
                 consumed = true;
+                consumedSinceTick = true;
             }
         }
         return taken;
@@ -437,6 +439,11 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         synchronized (lock) {
             tickScheduled = false;
             long nowNanos = nanoTime();
+            if (consumedSinceTick) {
+                // Otherwise, waiting for a slow application would use up the retries of messages that it never saw.
+                buffered.forEach(delivery -> delivery.restartTimeout(nowNanos));
+                consumedSinceTick = false;
+            }
             List.copyOf(leased).forEach(delivery -> delivery.onTick(nowNanos, settings.processingTimeout()));
             buffered.removeIf(delivery -> !delivery.isHeld());
             expireSettlements();

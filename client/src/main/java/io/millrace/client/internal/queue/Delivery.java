@@ -98,8 +98,12 @@ final class Delivery implements QueueMessage {
     /** Starts the processing timeout. Returns false if the message must not be given to the application. */
     boolean startProcessing(long nowNanos) {
         checkLease(nowNanos);
-        progressAtNanos = nowNanos;
+        restartTimeout(nowNanos);
         return isHeld();
+    }
+
+    void restartTimeout(long nowNanos) {
+        progressAtNanos = nowNanos;
     }
 
     boolean isHeld() {

@@ -216,6 +216,21 @@ class DefaultQueueConsumerTest {
     }
 
     @Test
+    void prefetchedMessagesTimeOutOnlyIfTheApplicationStopsReceiving() {
+        QueueConsumer queue = open(QueueSettings.DEFAULT.withPrefetch(2));
+        var first = receiveOne(queue).ack();
+        stream.deliver(1, 2);
+        advance(Duration.ofMinutes(4));
+        var second = queue.receiveAsync(1).join().get(0).ack();
+        advance(Duration.ofMinutes(4));
+        assertThat(CompletableFuture.allOf(first, second)).isCompleted();
+        assertThat(sent).extracting(Settlement::getAction).doesNotContain(Action.RELEASE);
+
+        advance(Duration.ofMinutes(2));
+        assertThat(sent).extracting(Settlement::getAction).containsOnlyOnce(Action.RELEASE);
+    }
+
+    @Test
     void hungHandlerIsInterruptedAndItsResultIgnored() throws Exception {
         QueueConsumer queue = open(QueueSettings.DEFAULT.withProcessingTimeout(Duration.ofSeconds(25)));
         AtomicBoolean interrupted = new AtomicBoolean();
