@@ -272,6 +272,30 @@ class EventBusTest {
     }
 
     @Test
+    void oneServiceSubscribesToSeveralTopics() throws Exception {
+        String payments = client.admin().createTopic(name + "-payments", 1, 1).name();
+        try (EventBus bus = EventBus.builder(client, name)
+                .route(Paid.class, payments, Paid::order)
+                .route(Placed.class, name, Placed::order)
+                .build()) {
+            CompletableFuture.allOf(
+                            bus.subscribe(name, Placed.class, handled::add),
+                            bus.subscribe(payments, Paid.class, handled::add))
+                    .join();
+            bus.publishBatch(List.of(new Placed("a", 1), PAID)).join();
+
+            assertThat(List.of(handled.take(), handled.take())).containsExactlyInAnyOrder(new Placed("a", 1), PAID);
+        }
+    }
+
+    @Test
+    void anonymousEventIsRefused() {
+        try (EventBus bus = builder().route(Object.class, name, event -> "a").build()) {
+            assertThatThrownBy(() -> bus.publish(new Object() {})).hasMessageContaining("has no name");
+        }
+    }
+
+    @Test
     void invalidCallsFailWithoutPublishing() {
         EventBus bus = builder().build();
         assertThatThrownBy(() -> bus.publishBatch(List.of(PAID, "text")).join()).hasMessageContaining("no topic");

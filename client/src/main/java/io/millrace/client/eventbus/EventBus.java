@@ -261,7 +261,11 @@ public final class EventBus implements AutoCloseable {
     }
 
     private String typeName(Class<?> type) {
-        return typeNames.getOrDefault(type, type.getSimpleName());
+        String name = typeNames.getOrDefault(type, type.getSimpleName());
+        if (name.isEmpty()) {
+            throw new IllegalArgumentException("The event type " + type.getName() + " has no name. Use a named class");
+        }
+        return name;
     }
 
     private static Set<Class<?>> concreteTypes(Class<?> type) {
