@@ -9,9 +9,11 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.serialization.Serdes;
 import io.millrace.connectors.processing.Topology;
 import io.millrace.connectors.processing.TumblingWindows;
+import io.millrace.connectors.processing.Windowed;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class TopologyTest extends StreamTestBase {
@@ -29,11 +31,15 @@ class TopologyTest extends StreamTestBase {
                         "",
                         String::concat)
                 .results()
-                .map((key, window) -> key + "@" + (window.startMillis() - BASE_MILLIS) + "=" + window.value())
+                .map(TopologyTest::format)
                 .to(output, Serdes.string());
         return topology.source(CLIENT, Transactional.create(SYSTEM, newName()))
                 .toMat(Sink.ignore(), DrainingControl::new)
                 .run(SYSTEM);
+    }
+
+    private static String format(@Nullable String key, Windowed<String> window) {
+        return key + "@" + (window.startMillis() - BASE_MILLIS) + "=" + window.value();
     }
 
     /** Writes an event to both partitions. */

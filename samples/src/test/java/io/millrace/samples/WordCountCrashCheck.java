@@ -32,6 +32,8 @@ public final class WordCountCrashCheck {
     private static final String LINES = "sample-words-lines";
     private static final String FINAL = "sample-words-final";
     private static final String CHANGELOG = "sample-words-count-changelog";
+
+    @SuppressWarnings("TimeInStaticInitializer") // The process runs one check, whose records must not have expired.
     private static final Instant START =
             Instant.now().truncatedTo(ChronoUnit.HOURS).minus(Duration.ofHours(3));
 

@@ -7,6 +7,7 @@ import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.BiFunction;
 import java.util.function.BiPredicate;
 import java.util.function.ToLongFunction;
@@ -53,7 +54,9 @@ public final class EventStream<K, V> {
 
     /** Replaces each value with one that is not null. */
     public <R> EventStream<K, R> map(BiFunction<@Nullable K, V, R> mapper) {
-        return flatMap((key, value) -> List.of(mapper.apply(key, value)));
+        EventStream<K, R> next = newChild();
+        add((task, key, value, time) -> next.emit(task, key, Objects.requireNonNull(mapper.apply(key, value)), time));
+        return next;
     }
 
     /** Replaces each value with any number of values. */
