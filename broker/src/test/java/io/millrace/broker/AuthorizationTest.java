@@ -688,4 +688,12 @@ class AuthorizationTest {
         }
         return found;
     }
+
+    @Test
+    void importAlsoNeedsTheRightToAlter() throws Exception {
+        grant(allow(WRITE, Resource.topic(topic)));
+
+        assertThat(alice.send("Produce", fill("{'topic':'$T','preserveOffsets':true}")))
+                .contains(DENIED, "ALTER");
+    }
 }

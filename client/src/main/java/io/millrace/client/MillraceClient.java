@@ -23,6 +23,7 @@ import io.millrace.client.internal.admin.DefaultAdmin;
 import io.millrace.client.internal.admin.DefaultRouteAdmin;
 import io.millrace.client.internal.admin.DefaultSecurityAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
+import io.millrace.client.internal.consumer.DefaultPartitionImporter;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterIdPin;
@@ -40,6 +41,7 @@ import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.SystemTimers;
 import io.millrace.client.internal.util.Timers;
+import io.millrace.client.producer.PartitionImporter;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.TransactionSettings;
@@ -340,6 +342,18 @@ public final class MillraceClient implements AutoCloseable {
      */
     public PartitionReader reader(String topic, int partition) {
         return new DefaultPartitionReader(new TopicPartition(topic, partition), settings, caller);
+    }
+
+    /**
+     * Returns a writer of records that keep their offsets.
+     *
+     * @param topic the topic's name
+     * @param partition the partition number
+     * @return an importer, which needs no closing
+     */
+    public PartitionImporter importer(String topic, int partition) {
+        return new DefaultPartitionImporter(
+                new DefaultPartitionReader(new TopicPartition(topic, partition), settings, caller));
     }
 
     /**

@@ -40,11 +40,13 @@ public sealed interface PartitionRequest {
      * @param hashes the records' hashes, as in {@link PartitionCommand.Produce}
      * @param transactionNumber as in {@link PartitionCommand.Produce}
      * @param timed as in {@link PartitionCommand.Produce}
+     * @param imported as in {@link PartitionCommand.Produce}
      */
-    record Produce(Payload batches, int recordCount, Payload hashes, long transactionNumber, boolean timed)
+    record Produce(
+            Payload batches, int recordCount, Payload hashes, long transactionNumber, boolean timed, boolean imported)
             implements PartitionRequest {
         public Produce(Payload batches, int recordCount, Payload hashes, long transactionNumber) {
-            this(batches, recordCount, hashes, transactionNumber, false);
+            this(batches, recordCount, hashes, transactionNumber, false, false);
         }
 
         public Produce(Payload batches, int recordCount, Payload hashes) {
@@ -58,12 +60,12 @@ public sealed interface PartitionRequest {
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
             return new PartitionCommand.Produce(
-                    requestId, batches, recordCount, hashes, transactionNumber, timed, replyTo);
+                    requestId, batches, recordCount, hashes, transactionNumber, timed, imported, replyTo);
         }
 
         /** Returns a copy whose response has the leader's timings. */
         public Produce withTimings() {
-            return new Produce(batches, recordCount, hashes, transactionNumber, true);
+            return new Produce(batches, recordCount, hashes, transactionNumber, !imported, imported);
         }
 
         @Override

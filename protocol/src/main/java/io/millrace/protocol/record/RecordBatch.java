@@ -252,7 +252,7 @@ public final class RecordBatch {
     }
 
     /** Returns whether the batch has fewer records than offsets. Producers must not send such a batch. */
-    private boolean isCompacted() {
+    public boolean isCompacted() {
         return recordCount() >= 0 && recordCount() <= lastOffsetDelta();
     }
 
@@ -326,6 +326,15 @@ public final class RecordBatch {
         return scanRecords(decompressedBytesMax, false);
     }
 
+    /** Like {@link #validateRecordsAndRepairMaxTimestamp}, for a batch that may have gaps or be empty. */
+    public RecordSizes validateImported(int decompressedBytesMax) {
+        validateStored();
+        if (lastOffsetDelta() == Integer.MAX_VALUE || (recordCount() == 0 && (size > HEADER_SIZE || isCompressed()))) {
+            throw corrupt(Reason.BAD_COUNT, BatchLayout.RECORD_COUNT, "too many offsets, or content without records");
+        }
+        return scanRecords(decompressedBytesMax, true);
+    }
+
     private RecordSizes scanRecords(int decompressedBytesMax, boolean repair) {
         int largest = 0;
         int total = 0;
@@ -346,7 +355,7 @@ public final class RecordBatch {
         }
         if (repair && max != maxTimestampMillis()) {
             setMaxTimestamp(max);
-            validateHeader();
+            validateHeader(isCompacted());
         } else if (max != maxTimestampMillis()) {
             throw corrupt(
                     Reason.BAD_TIMESTAMP,

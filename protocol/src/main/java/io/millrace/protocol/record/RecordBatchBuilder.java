@@ -30,6 +30,9 @@ public final class RecordBatchBuilder {
     private int end = BatchLayout.RECORDS;
 
     private int count;
+    /** The number of offsets so far, including skipped ones. */
+    private int offsetCount;
+
     private long baseTimestampMillis;
     private long maxTimestampMillis = RecordBatch.NO_TIMESTAMP;
     private long producerId = RecordBatch.NO_PRODUCER_ID;
@@ -89,7 +92,7 @@ public final class RecordBatchBuilder {
         // Both values are at least -1, so the delta overflows only from -1 to Long.MAX_VALUE. Adding it to the base
         // reverses that overflow.
         long timestampDelta = count == 0 ? 0 : timestampMillis - baseTimestampMillis;
-        long body = sizeOfBody(timestampDelta, count, key, value, headers);
+        long body = sizeOfBody(timestampDelta, offsetCount, key, value, headers);
         long size = end + withLength(body);
         if (size > sizeMax) {
             return false;
@@ -101,7 +104,23 @@ public final class RecordBatchBuilder {
         maxTimestampMillis = Math.max(maxTimestampMillis, timestampMillis);
         write(body, timestampDelta, key, value, headers);
         count++;
+        offsetCount++;
         return true;
+    }
+
+    /**
+     * Leaves a gap, so that the next record or the end of the batch has this relative offset. Brokers accept such a batch
+     * only as an import.
+     *
+     * @throws IllegalArgumentException if the batch already has more offsets
+     */
+    public void skipTo(int offsetDelta) {
+        requireNotBuilt();
+        if (offsetDelta < offsetCount) {
+            throw new IllegalArgumentException(
+                    "offsets must increase, but " + offsetDelta + " is below " + offsetCount);
+        }
+        offsetCount = offsetDelta;
     }
 
     /**
@@ -111,7 +130,7 @@ public final class RecordBatchBuilder {
      */
     public long sizeWith(long timestampMillis, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
         long timestampDelta = count == 0 ? 0 : timestampMillis - baseTimestampMillis;
-        return end + withLength(sizeOfBody(timestampDelta, count, key, value, headers));
+        return end + withLength(sizeOfBody(timestampDelta, offsetCount, key, value, headers));
     }
 
     /**
@@ -191,7 +210,7 @@ public final class RecordBatchBuilder {
      */
     public Bytes build(Compression preferred, CompressionTypes types) {
         requireNotBuilt();
-        if (count == 0) {
+        if (offsetCount == 0) {
             throw new IllegalStateException("a batch must have at least one record");
         }
         built = true;
@@ -202,7 +221,7 @@ public final class RecordBatchBuilder {
         putInt(array, BatchLayout.PARTITION_LEADER_EPOCH, RecordBatch.NO_LEADER_EPOCH);
         array[BatchLayout.MAGIC] = BatchLayout.MAGIC_V2;
         putShort(array, BatchLayout.ATTRIBUTES, (short) (attributes | compression.id()));
-        putInt(array, BatchLayout.LAST_OFFSET_DELTA, count - 1);
+        putInt(array, BatchLayout.LAST_OFFSET_DELTA, offsetCount - 1);
         putLong(array, BatchLayout.BASE_TIMESTAMP, baseTimestampMillis);
         putLong(array, BatchLayout.MAX_TIMESTAMP, maxTimestampMillis);
         putLong(array, BatchLayout.PRODUCER_ID, producerId);
@@ -239,7 +258,7 @@ public final class RecordBatchBuilder {
         end = Varint.write(array, end, body);
         array[end++] = 0; // Attributes.
         end = Varint.write(array, end, timestampDelta);
-        end = Varint.write(array, end, count);
+        end = Varint.write(array, end, offsetCount);
         end = writeBytes(end, key);
         end = writeBytes(end, value);
         end = Varint.write(array, end, headers.size());

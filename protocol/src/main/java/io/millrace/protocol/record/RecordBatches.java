@@ -36,8 +36,10 @@ public final class RecordBatches {
         Bytes range = Bytes.wrap(array, from, to - from);
         long total = 0;
         for (RecordBatch batch : iterate(range)) {
-            batch.validateCount();
-            total += batch.recordCount();
+            if (!batch.isCompacted()) { // An imported batch keeps its gaps.
+                batch.validateCount();
+            }
+            total += batch.lastOffsetDelta() + 1L;
         }
         if (firstOffset < 0 || firstOffset > Long.MAX_VALUE - total) {
             throw new IllegalArgumentException(
@@ -48,7 +50,7 @@ public final class RecordBatches {
             int start = from + batch.position();
             BatchLayout.putLong(array, start + BatchLayout.BASE_OFFSET, next);
             BatchLayout.putInt(array, start + BatchLayout.PARTITION_LEADER_EPOCH, leaderEpoch);
-            next += batch.recordCount();
+            next += batch.lastOffsetDelta() + 1L;
         }
         return next;
     }

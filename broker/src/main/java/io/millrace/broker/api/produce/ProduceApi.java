@@ -16,6 +16,7 @@ import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.broker.coordinator.transaction.state.Participants;
 import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
@@ -238,6 +239,9 @@ public final class ProduceApi {
             TransactionalProducer.checkId(id);
         }
         access.require(caller, Operation.WRITE, Resource.topic(request.getTopic()));
+        if (request.getPreserveOffsets()) {
+            access.require(caller, Operation.ALTER, Resource.topic(request.getTopic()));
+        }
     }
 
     /** Reserves the response's memory before writing, because the request cannot be rejected afterwards. */
@@ -270,7 +274,14 @@ public final class ProduceApi {
         } else {
             response = context.send(target, produce, deadlineMillis, requiredLeader);
         }
-        return response.thenApply(reply -> produced(accepted, reply));
+        return response.thenApply(reply -> {
+            if (produce.imported() && ((PartitionReply.Produced) reply).baseOffset() == NOTHING_WRITTEN) {
+                throw new ApiError.InvalidRequest(
+                                "base_offset", "is not the end of the log, or the leader still deduplicates")
+                        .asException();
+            }
+            return produced(accepted, reply);
+        });
     }
 
     /** The coordinator also checks that the producer id belongs to the transactional id, which was authorized. */

@@ -123,6 +123,9 @@ public final class ProduceValidator {
             throw new ApiError.InvalidRequest("mode", "unknown mode " + request.getModeValue()).asException();
         }
         TopicSettings settings = settingsCache.of(topic);
+        if (request.getPreserveOffsets()) {
+            return validateImport(topic, settings, request);
+        }
         return switch (request.getPayloadCase()) {
             case RECORDS -> validateRecords(topic, settings, request);
             case RECORD_BATCHES -> validateBatches(topic, settings, request, repairTimestamps, transactional);
@@ -254,6 +257,49 @@ public final class ProduceValidator {
     }
 
     // Encoded batches.
+
+    private ValidatedProduce validateImport(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
+        PartitionTarget target = topics.partition(topic, request.getPartition());
+        Bytes bytes = ByteStrings.takeOwnership(request.getRecordBatches());
+        if (bytes.size() > requestBytesMax) {
+            throw new ApiError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
+        } else if (settings.deduplication().isPresent()) {
+            throw new ApiError.InvalidRequest("preserve_offsets", "needs a topic without deduplication").asException();
+        }
+        try {
+            RecordBatch batch = RecordBatch.at(bytes, 0);
+            int largest = batch.validateImported(decompressedBytesMax).largest();
+            if (batch.sizeInBytes() != bytes.size()
+                    || batch.hasProducer()
+                    || batch.isControl()
+                    || batch.isTransactional()
+                    || request.hasTransaction()
+                    || !request.hasPartition()
+                    || batch.nextOffset() > Long.MAX_VALUE / 2) {
+                throw new ApiError.InvalidRequest(
+                                "preserve_offsets",
+                                "needs a partition and one batch, without a producer id or a transaction, below offset 2^62")
+                        .asException();
+            } else if (RecordBatch.HEADER_SIZE + largest > requestBytesMax) { // Routes and dead letters write it again.
+                throw new ApiError.MessageTooLarge(
+                                "a record", RecordBatch.HEADER_SIZE + (long) largest, requestBytesMax)
+                        .asException();
+            }
+            if (batch.recordCount() > 0 && batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
+                batch.setLogAppendTime(wallClockMillis.getAsLong()); // or retention would delete it at once
+            }
+            Payload payload = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
+            return new ValidatedProduce(
+                    settings,
+                    target,
+                    new PartitionRequest.Produce(payload, batch.recordCount(), Payload.EMPTY, 0, false, true),
+                    new ValidationResults(),
+                    false,
+                    Optional.empty());
+        } catch (CorruptRecordBatchException e) {
+            throw corrupt(e).asException();
+        }
+    }
 
     private ValidatedProduce validateBatches(
             TopicMetadata topic,

@@ -97,11 +97,11 @@ public final class DefaultPartitionReader implements PartitionReader {
         return call(ConnectionPool::fetch, request, route, options.waitMax());
     }
 
-    private RetryingCaller.Route leader() {
+    RetryingCaller.Route leader() {
         return new RetryingCaller.Route.Leader(partition.topic(), partition.partition());
     }
 
-    private <ReqT, RespT> CompletableFuture<RespT> call(
+    <ReqT, RespT> CompletableFuture<RespT> call(
             RetryingCaller.Exchange<ReqT, RespT> exchange,
             ReqT request,
             RetryingCaller.Route route,

@@ -27,6 +27,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param transactionNumber the coordinator's number for the transaction of transactional batches, otherwise 0. A
      *     marker is sent as a single control batch, which contains its number.
      * @param timed whether the reply should have {@link WriteTimings}
+     * @param imported whether this is one batch that keeps its offsets. If the log does not end at its base offset, or
+     *     the leader deduplicates, it is not written, and the reply has the base offset -1.
      */
     record Produce(
             long requestId,
@@ -35,6 +37,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             Payload hashes,
             long transactionNumber,
             boolean timed,
+            boolean imported,
             ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
         public Produce(
@@ -44,7 +47,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
                 Payload hashes,
                 long transactionNumber,
                 ActorRef<PartitionReply> replyTo) {
-            this(requestId, batches, recordCount, hashes, transactionNumber, false, replyTo);
+            this(requestId, batches, recordCount, hashes, transactionNumber, false, false, replyTo);
         }
 
         public Produce(

@@ -34,6 +34,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static final String PRODUCE_HASHED = "ph";
     private static final String PRODUCE_IN_TRANSACTION = "pt";
     private static final String PRODUCE_TIMED = "pw";
+    private static final String PRODUCE_IMPORTED = "pi";
     private static final String DESCRIBE_PRODUCERS = "dp";
     private static final String PRODUCERS = "rdp";
     private static final String FETCH = "f2";
@@ -77,7 +78,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         if (message instanceof PeerMessage) {
             return PEER;
         } else if (message instanceof PartitionCommand.Produce produce) {
-            if (produce.timed()) {
+            if (produce.imported()) {
+                return PRODUCE_IMPORTED;
+            } else if (produce.timed()) {
                 return PRODUCE_TIMED;
             }
             String plain = produce.hashes().sizeBytes() == 0 ? PRODUCE : PRODUCE_HASHED;
@@ -189,7 +192,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(produce.requestId()).putInt(produce.recordCount());
             putRef(to, produce.replyTo());
             LengthPrefixed.putPayload(to, produce.batches());
-            boolean allFields = produce.timed() || produce.transactionNumber() != 0;
+            boolean allFields = produce.timed() || produce.imported() || produce.transactionNumber() != 0;
             if (allFields || produce.hashes().sizeBytes() > 0) {
                 LengthPrefixed.putPayload(to, produce.hashes());
             }
@@ -308,14 +311,15 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         }
         long id = from.getLong();
         switch (manifest) {
-            case PRODUCE, PRODUCE_HASHED, PRODUCE_IN_TRANSACTION, PRODUCE_TIMED -> {
+            case PRODUCE, PRODUCE_HASHED, PRODUCE_IN_TRANSACTION, PRODUCE_TIMED, PRODUCE_IMPORTED -> {
                 int records = from.getInt();
                 ActorRef<PartitionReply> replyTo = getRef(from);
                 Payload batches = LengthPrefixed.getPayload(from);
                 Payload hashes = manifest.equals(PRODUCE) ? Payload.EMPTY : LengthPrefixed.getPayload(from);
                 boolean timed = manifest.equals(PRODUCE_TIMED);
-                long number = timed || manifest.equals(PRODUCE_IN_TRANSACTION) ? from.getLong() : 0;
-                return new PartitionCommand.Produce(id, batches, records, hashes, number, timed, replyTo);
+                boolean imported = manifest.equals(PRODUCE_IMPORTED);
+                long number = timed || imported || manifest.equals(PRODUCE_IN_TRANSACTION) ? from.getLong() : 0;
+                return new PartitionCommand.Produce(id, batches, records, hashes, number, timed, imported, replyTo);
             }
             case DESCRIBE_PRODUCERS -> {
                 return new PartitionCommand.DescribeProducers(id, getRef(from));

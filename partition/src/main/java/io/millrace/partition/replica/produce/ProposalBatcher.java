@@ -152,6 +152,7 @@ final class ProposalBatcher {
         List<Payload> merged = new ArrayList<>();
         List<AssignedRequest> assigned = new ArrayList<>();
         long offset = nextOffset;
+        long records = 0;
         int size = 0;
         while (!waiting.isEmpty()
                 && merged.size() < settings.proposalRequestsMax()
@@ -162,7 +163,9 @@ final class ProposalBatcher {
                 Payload kept = DuplicateFilter.removeDuplicates(append.duplicates(), request.batches());
                 merged.add(kept);
                 assigned.add(new AssignedRequest(request, append.baseOffset(), false, append.duplicates()));
-                offset += request.recordCount() - append.duplicates().size();
+                int written = request.recordCount() - append.duplicates().size();
+                records += written;
+                offset = request.imported() ? ProducerBatches.first(kept).nextOffset() : offset + written;
                 size += kept.sizeBytes();
                 requeueOutOfOrder(request);
             } else if (verdict instanceof WriteVerdict.AlreadyWritten settled) {
@@ -187,7 +190,7 @@ final class ProposalBatcher {
                         term);
         Proposal proposal = new Proposal(nextId++, payload, offset);
         inflight.add(new Inflight(proposal.id(), nextOffset, clockNanos.getAsLong(), assigned));
-        counters = counters.plus(merged.size(), offset - nextOffset);
+        counters = counters.plus(merged.size(), records);
         return Optional.of(proposal);
     }
 

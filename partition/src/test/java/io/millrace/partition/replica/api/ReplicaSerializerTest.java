@@ -112,7 +112,8 @@ class ReplicaSerializerTest {
         List<Object> all = new java.util.ArrayList<>(List.of(
                 ReplicaMessage.Open.INSTANCE,
                 new PartitionCommand.Produce(1, payload, 3, replies.getRef()),
-                new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 0, true, replies.getRef()),
+                new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 0, true, false, replies.getRef()),
+                new PartitionCommand.Produce(1, payload, 0, Payload.EMPTY, 0, false, true, replies.getRef()),
                 new PartitionReply.Produced(1, 2, 3, false, List.of(), Optional.of(new WriteTimings(4, 5, 6, 7))),
                 new PartitionCommand.Produce(1, payload, 3, Payload.wrap(new byte[48]), replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, replies.getRef()),

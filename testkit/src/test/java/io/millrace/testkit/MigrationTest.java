@@ -1,0 +1,109 @@
+package io.millrace.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.producer.PartitionImporter;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Tests imports, and the mirror between two Millrace clusters. {@code .ci/mirror} uses a real Kafka. */
+@Tag("slow")
+@Timeout(180)
+class MigrationTest {
+    private static final long NOW = 1_700_000_000_000L;
+
+    @RegisterExtension
+    static final MillraceExtension TARGET = new MillraceExtension(1, Map.of("millrace.cleanup-interval", "200ms"));
+
+    private final MillraceClient target = TARGET.cluster().client();
+
+    private static StoredRecord record(long offset, String key, int size) {
+        return new StoredRecord(
+                offset,
+                NOW + offset % 1_000,
+                Bytes.utf8(key),
+                Bytes.wrap(new byte[size]),
+                List.of(new Header("h", null)));
+    }
+
+    private static List<StoredRecord> read(MillraceClient client, String topic) {
+        var reader = client.reader(topic, 0);
+        var range = reader.offsets().join();
+        List<StoredRecord> records = new ArrayList<>();
+        for (long offset = range.earliest(); offset < range.latest(); ) {
+            FetchedRecords fetched = reader.fetch(offset).join();
+            records.addAll(fetched.records());
+            offset = fetched.nextOffset();
+        }
+        return records;
+    }
+
+    private static long send(MillraceClient client, String topic, String value) {
+        try (Producer producer = client.newProducer()) {
+            return producer.sendSync(ProducerRecord.of(topic, Bytes.utf8(value), Bytes.utf8(value))
+                            .withPartition(0))
+                    .offset();
+        }
+    }
+
+    @Test
+    void gapsOfAnySizeSurviveDeduplicationARestartAndCompaction() {
+        long far = 10_000_000_000L;
+        target.admin().createTopic("gaps", 1, 1, Map.of("deduplication.window.records", "100"));
+        send(target, "gaps", "a");
+        PartitionImporter importer = target.importer("gaps", 0);
+        List<StoredRecord> records = List.of(record(3, "a", 400_000), record(4, "b", 400_000), record(far + 7, "a", 1));
+        assertThatThrownBy(() -> importer.append(1, records, far + 9)).hasMessageContaining("deduplication");
+        target.admin()
+                .alterTopic("gaps", Map.of("deduplication.window.ms", "off"), List.of("deduplication.window.records"));
+        while (send(target, "gaps", "a") == 0) {
+            assertThat(Thread.interrupted()).isFalse(); // The replica applies the setting a little later.
+        }
+
+        importer.append(2, records, far + 9);
+        target.admin().alterTopic("gaps", Map.of("deduplication.window.ms", "60000"), List.of());
+        TARGET.cluster().stopBroker(1);
+        TARGET.cluster().startBroker(1);
+
+        assertThat(read(target, "gaps").subList(2, 5)).isEqualTo(records);
+        assertThat(send(target, "gaps", "c")).isEqualTo(far + 9);
+        assertThat(target.reader("gaps", 0).fetch(far).join().records().get(0)).isEqualTo(records.get(2));
+        target.admin()
+                .alterTopic(
+                        "gaps",
+                        Map.of("deduplication.window.ms", "off", "cleanup.policy", "compact", "segment.ms", "1"),
+                        List.of("deduplication.window.records"));
+        while (read(target, "gaps").size() > 3) {
+            assertThat(Thread.interrupted()).isFalse();
+        }
+        assertThat(read(target, "gaps")).map(StoredRecord::offset).containsExactly(4L, far + 7, far + 9);
+    }
+
+    @Test
+    void importCanBeRepeatedButNeverOverwritesOrShiftsOffsets() {
+        target.admin().createTopic("repeated", 1, 1);
+        PartitionImporter importer = target.importer("repeated", 0);
+        importer.append(0, List.of(record(1, "a", 1)), 3);
+
+        importer.append(0, List.of(record(1, "a", 1)), 3);
+        assertThatThrownBy(() -> importer.append(0, List.of(record(1, "b", 1)), 3))
+                .hasMessageContaining("end of the log");
+        assertThatThrownBy(() -> importer.append(4, List.of(), 5)).hasMessageContaining("end of the log");
+
+        assertThat(importer.endOffset()).isEqualTo(3);
+        assertThat(read(target, "repeated")).containsExactly(record(1, "a", 1));
+    }
+}
