@@ -461,7 +461,6 @@
         <groupId>org.apache.kafka</groupId>
         <artifactId>kafka-clients</artifactId>
         <version>${kafka.version}</version>
-        <scope>test</scope>
       </dependency>
 
       <!-- Validates HTTP responses against openapi.yaml. The last release line for Jackson 2. -->

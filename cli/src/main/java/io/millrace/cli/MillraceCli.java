@@ -12,6 +12,7 @@ import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.WaitLeadersCommand;
 import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.demo.DemoCommand;
+import io.millrace.cli.mirror.MirrorCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.DeadLetterCommands;
@@ -116,6 +117,7 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(ClusterCommand.commandLine(console))
                 .addSubcommand(new BenchCommand(console))
                 .addSubcommand(new DemoCommand(console))
+                .addSubcommand(new MirrorCommand(console))
                 .addSubcommand(SecurityCommands.commandLine(console))
                 .addSubcommand(UserCommands.commandLine(console))
                 .addSubcommand(AclCommands.commandLine(console))

@@ -3,14 +3,23 @@ package io.millrace.testkit;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -26,8 +35,12 @@ class MigrationTest {
     private static final long NOW = 1_700_000_000_000L;
 
     @RegisterExtension
-    static final MillraceExtension TARGET = new MillraceExtension(1, Map.of("millrace.cleanup-interval", "200ms"));
+    static final MillraceExtension TARGET = new MillraceExtension(1, Map.of("millrace.cleanup-interval", "1s"));
 
+    @RegisterExtension
+    static final MillraceExtension SOURCE = new MillraceExtension();
+
+    private final MillraceClient source = SOURCE.cluster().client();
     private final MillraceClient target = TARGET.cluster().client();
 
     private static StoredRecord record(long offset, String key, int size) {
@@ -105,5 +118,88 @@ class MigrationTest {
 
         assertThat(importer.endOffset()).isEqualTo(3);
         assertThat(read(target, "repeated")).containsExactly(record(1, "a", 1));
+    }
+
+    /** Runs the mirror, and returns its exit status and output. */
+    private static String mirror(String options) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(out, true, StandardCharsets.UTF_8),
+                Map.of(),
+                false);
+        String command = "mirror --from " + SOURCE.cluster().bootstrap() + " -b "
+                + TARGET.cluster().bootstrap() + " " + options;
+        return MillraceCli.run(console, command.split(" ")) + " " + out.toString(StandardCharsets.UTF_8);
+    }
+
+    /** Creates a topic with one record, and runs the mirror until it has copied that. */
+    private void startCopy(String topic) throws InterruptedException {
+        source.admin().createTopic(topic, 1, 1);
+        target.admin().createTopic(topic, 1, 1);
+        send(source, topic, "first");
+        Thread running = new Thread(() -> mirror("--topics " + topic));
+        running.start();
+        while (target.reader(topic, 0).fetch(0).join().records().isEmpty()) {
+            assertThat(running.isAlive()).isTrue();
+        }
+        running.interrupt();
+        running.join();
+    }
+
+    private static void commit(MillraceClient client, String topic, long offset) {
+        try (var consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(topic))) {
+            consumer.commitSync(Map.of(new TopicPartition(topic, 0), new OffsetAndMetadata(offset, "at " + offset)));
+        }
+    }
+
+    @Test
+    void cutoverCopiesTheRestAndEndsTheMirroring() throws InterruptedException {
+        startCopy("orders");
+        source.importer("orders", 0).append(1, List.of(record(5_000_000_000L, "far", 1)), 5_000_000_003L);
+        source.admin()
+                .alterTopic(
+                        "orders", Map.of("segment.ms", "12345678", "deduplication.window.ms", "5000"), List.of(), 2);
+        commit(source, "orders", 0);
+        commit(target, "orders", 1);
+
+        assertThat(mirror("--topics orders --cutover"))
+                .startsWith("0 ")
+                .contains("orders-0: 2 records", "orders-1: 0 records");
+
+        assertThat(read(target, "orders")).isEqualTo(read(source, "orders"));
+        assertThat(send(target, "orders", "next")).isEqualTo(5_000_000_003L);
+        assertThat(target.admin().describeTopic("orders").configs())
+                .containsAllEntriesOf(source.admin().describeTopic("orders").configs());
+        assertThat(target.admin().describeGroup("orders").partitions().get(0).metadata())
+                .isEqualTo("at 0");
+        assertThat(mirror("--topics orders")).startsWith("1 ").contains("has been cut over");
+    }
+
+    @Test
+    void foreignWritesAreFoundAtTheStartOrByTheCutover() throws InterruptedException {
+        startCopy("diverged");
+        source.importer("diverged", 0).append(1, List.of(record(1, "a", 1), record(2, "b", 1)), 3);
+
+        send(target, "diverged", "foreign");
+        assertThat(mirror("--topics diverged")).startsWith("1 ").contains("differs from the source at offset 1");
+        target.importer("diverged", 0).append(2, List.of(record(2, "b", 1)), 3);
+        assertThat(mirror("--topics diverged --cutover")).startsWith("1 ").contains("Do not switch");
+
+        source.admin().deleteTopic("diverged");
+        source.admin().createTopic("diverged", 1, 1);
+        assertThat(mirror("--topics diverged")).startsWith("1 ").contains("is not a copy");
+    }
+
+    @Test
+    void recordsThatTheSourceDeletedTooEarlyAreSkippedOnlyOnRequest() throws InterruptedException {
+        startCopy("overtaken");
+        send(source, "overtaken", "missed");
+        source.admin().deleteRecords("overtaken", 0, send(source, "overtaken", "kept"));
+
+        assertThat(mirror("--topics overtaken")).startsWith("1 ").contains("offsets 1 to 1", "--skip-deleted");
+        assertThat(mirror("--topics overtaken --skip-deleted --cutover")).startsWith("0 ");
+        assertThat(read(target, "overtaken")).map(StoredRecord::offset).containsExactly(0L, 2L);
     }
 }

@@ -1,0 +1,328 @@
+package io.millrace.cli.mirror;
+
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.producer.PartitionImporter;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.consumer.LogTruncationException;
+import org.apache.kafka.clients.consumer.OffsetOutOfRangeException;
+import org.apache.kafka.common.TopicPartition;
+
+/**
+ * One session of the mirror. Its only progress is the end offset of each target partition, and each write is conditional
+ * on that offset. It can therefore be killed at any time. Not thread-safe, and unusable after an exception.
+ */
+final class Mirror implements AutoCloseable {
+    private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(5);
+    private static final int VERIFIED_KEYS_MAX = 2_000_000;
+
+    private final SourceCluster source;
+    private final MillraceClient target;
+    private final MirrorOptions options;
+    private final Console console;
+    private final MirroredTopics copies;
+    private final GroupOffsetCopier groups;
+    private final ExecutorService writers = Executors.newFixedThreadPool(8);
+    private final Map<String, SourceCluster.Topic> topics = new TreeMap<>();
+    private final Map<TopicPartition, Long> positions =
+            new TreeMap<>(Comparator.comparing(TopicPartition::topic).thenComparing(TopicPartition::partition));
+    private final Set<String> warnings = new HashSet<>();
+    private long copiedRecords;
+
+    Mirror(SourceCluster source, MillraceClient target, MirrorOptions options, Console console) {
+        this.source = source;
+        this.target = target;
+        this.options = options;
+        this.console = console;
+        this.copies = new MirroredTopics(target, options.replicationFactor, this::warn);
+        this.groups = new GroupOffsetCopier(target);
+    }
+
+    /** Copies new topics, partitions and settings. A topic that the source has deleted stays in the target. */
+    void refresh() {
+        String clusterId = source.clusterId();
+        if (clusterId.equals(target.admin().describeCluster().clusterId())) {
+            throw new CliException(
+                    "the source and the target are the same cluster; name the target with --bootstrap-server");
+        }
+        copies.reload();
+        topics.clear();
+        for (SourceCluster.Topic topic :
+                source.topics(options.topics.asMatchPredicate().and(name -> !name.equals(MirroredTopics.ORIGINS)))) {
+            if (topic.name().startsWith("__")) {
+                warn("topic '" + topic.name() + "' is not copied, because names that start with __ are reserved");
+            } else if (copies.prepare(clusterId, topic)) {
+                topics.put(topic.name(), topic);
+            } else {
+                warn("topic '" + topic.name() + "' has been cut over, and is no longer copied");
+            }
+        }
+        if (topics.isEmpty()) {
+            throw new CliException("the source has no topic to copy; check --topics and the rights in --from-config");
+        }
+        Set<TopicPartition> added = new HashSet<>();
+        topics.values().forEach(topic -> IntStream.range(0, topic.partitions())
+                .forEach(number -> added.add(new TopicPartition(topic.name(), number))));
+        boolean removed = positions.keySet().retainAll(added);
+        added.removeAll(positions.keySet());
+        if (removed || !added.isEmpty()) {
+            resume(added);
+        }
+    }
+
+    private void resume(Set<TopicPartition> partitions) {
+        Map<TopicPartition, Long> ends = source.highWatermarks(partitions);
+        source.startOffsets(partitions).forEach((partition, start) -> {
+            long position = importer(partition).endOffset();
+            boolean hasRecords = targetStart(partition) < position;
+            if (position > ends.getOrDefault(partition, 0L)
+                    || (hasRecords && position > start && !endsLikeSource(partition, position))) {
+                throw new CliException(
+                        partition + " differs from the source at offset " + (position - 1)
+                                + ": a client has written to the copy, or the source has lost records. Delete the copy to start again");
+            } else if (position < start) {
+                skip(partition, position, start, hasRecords);
+            }
+            positions.put(partition, Math.max(position, start));
+        });
+        source.seek(positions);
+    }
+
+    private boolean endsLikeSource(TopicPartition partition, long end) {
+        RangeChecksum original = RangeChecksum.ofAll(sourceRange(partition, end - 1, end), false);
+        RangeChecksum copy = RangeChecksum.ofAll(targetRange(partition, end - 1, end), false);
+        return original.equals(copy) || (isCompacted(partition) && original.records() != copy.records());
+    }
+
+    private void skip(TopicPartition partition, long position, long start, boolean hasRecords) {
+        if (hasRecords) {
+            String loss = "the source has deleted offsets " + position + " to " + (start - 1) + " of " + partition
+                    + " before they were copied";
+            if (!options.skipDeleted) {
+                throw new CliException(loss + ". Use --skip-deleted to continue without them");
+            }
+            console.warn(List.of(loss));
+        }
+        importer(partition).append(position, List.of(), start);
+        if (!hasRecords && !isCompacted(partition)) {
+            target.admin().deleteRecords(partition.topic(), partition.partition(), start);
+        }
+    }
+
+    /** Copies until an exception occurs. */
+    void follow() {
+        while (true) {
+            copyFor(REFRESH_INTERVAL, () -> false);
+            refresh();
+            copyGroups();
+            reportLag(source.highWatermarks(positions.keySet()));
+        }
+    }
+
+    /** Returns whether any partition has advanced. */
+    private boolean copyFor(Duration duration, BooleanSupplier isDone) {
+        boolean advanced = false;
+        for (long start = System.nanoTime();
+                System.nanoTime() - start < duration.toNanos() && !isDone.getAsBoolean(); ) {
+            try {
+                Map<TopicPartition, SourceCluster.Chunk> chunks = source.poll();
+                write(chunks);
+                advanced |= !chunks.isEmpty();
+            } catch (LogTruncationException e) {
+                throw new CliException("the source has lost records of " + e.partitions()
+                        + " that were already copied. Delete the copy to start again");
+            } catch (OffsetOutOfRangeException e) {
+                resume(e.partitions());
+            }
+        }
+        return advanced;
+    }
+
+    private void write(Map<TopicPartition, SourceCluster.Chunk> chunks) {
+        List<CompletableFuture<?>> writes = new ArrayList<>();
+        chunks.forEach((partition, chunk) -> {
+            long from = Objects.requireNonNull(positions.put(partition, chunk.nextOffset()));
+            copiedRecords += chunk.records().size();
+            writes.add(CompletableFuture.runAsync(
+                    () -> {
+                        try {
+                            importer(partition).append(from, chunk.records(), chunk.nextOffset());
+                        } catch (MillraceException e) {
+                            String hint = "base_offset".equals(e.metadata().get("field"))
+                                    ? ". Stop all other writers of the copy"
+                                    : "";
+                            throw e.isRetriable()
+                                    ? e
+                                    : new CliException("cannot copy " + partition + " from offset " + from + ": "
+                                            + e.getMessage() + hint);
+                        }
+                    },
+                    writers));
+        });
+        CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new)).join();
+    }
+
+    /** Copies the offsets, but never beyond the copied records. */
+    private void copyGroups() {
+        for (String group : source.groups().stream()
+                .filter(options.groups.asMatchPredicate())
+                .toList()) {
+            var offsets = source.committed(group).entrySet().stream()
+                    .filter(entry -> positions.containsKey(entry.getKey()))
+                    .collect(Collectors.toMap(
+                            entry -> new io.millrace.protocol.TopicPartition(
+                                    entry.getKey().topic(), entry.getKey().partition()),
+                            entry -> new OffsetAndMetadata(
+                                    Math.min(entry.getValue().offset(), positionOf(entry.getKey())),
+                                    entry.getValue().metadata())));
+            if (!groups.copy(group, offsets)) {
+                warn("the offsets of group '" + group + "' are not copied while it has members in the target");
+            }
+        }
+    }
+
+    private Map<TopicPartition, Long> lags(Map<TopicPartition, Long> ends) {
+        Map<TopicPartition, Long> lags = new HashMap<>(ends);
+        lags.replaceAll((partition, end) -> end - positionOf(partition));
+        lags.values().removeIf(lag -> lag <= 0);
+        return lags;
+    }
+
+    private void reportLag(Map<TopicPartition, Long> ends) {
+        Map<TopicPartition, Long> lags = lags(ends);
+        console.report(String.format(
+                Locale.ROOT,
+                "partitions %d, records copied %,d, lag %,d%s%n",
+                positions.size(),
+                copiedRecords,
+                lags.values().stream().mapToLong(Long::longValue).sum(),
+                lags.entrySet().stream()
+                        .max(Map.Entry.comparingByValue())
+                        .map(worst -> ", most in " + worst.getKey())
+                        .orElse("")));
+    }
+
+    /** Finishes the copy, or throws without marking any topic if it differs from the source. */
+    void cutOver(Duration timeout) {
+        Map<TopicPartition, Long> ends = source.highWatermarks(positions.keySet());
+        while (!lags(ends).isEmpty()) {
+            if (!copyFor(timeout, () -> lags(ends).isEmpty())) {
+                throw new CliException("cannot read to the end of " + lags(ends).keySet()
+                        + ". The source has an open transaction, or is unavailable");
+            }
+            reportLag(ends);
+        }
+        checkSourceIsIdle(ends);
+        Map<TopicPartition, Long> starts = source.startOffsets(positions.keySet());
+        List<TopicPartition> different = positions.keySet().stream()
+                .filter(partition -> !verify(partition, starts.getOrDefault(partition, 0L)))
+                .toList();
+        if (!different.isEmpty()) {
+            throw new CliException(
+                    "the copies of " + different
+                            + " differ from the source. Do not switch clients. Delete these topics in the target, and mirror them again");
+        }
+        refresh();
+        copyGroups();
+        checkSourceIsIdle(ends);
+        topics.values().forEach(copies::finish);
+        console.report("all partitions match; the clients can now use the target\n");
+    }
+
+    private void checkSourceIsIdle(Map<TopicPartition, Long> ends) {
+        Map<TopicPartition, Long> changed = new HashMap<>(source.highWatermarks(positions.keySet()));
+        changed.entrySet().removeAll(ends.entrySet());
+        if (!changed.isEmpty()) {
+            throw new CliException("the source is still receiving writes to " + changed.keySet()
+                    + ". Stop its producers, and try again");
+        }
+    }
+
+    private boolean verify(TopicPartition partition, long sourceStart) {
+        // A key whose tombstone was never copied can be anywhere in a copy that only compacts.
+        long targetStart = targetStart(partition);
+        long start = Math.max(sourceStart, targetStart);
+        boolean onlyCompacts = "compact".equals(topicOf(partition).settings().get("cleanup.policy"));
+        if (start > sourceStart) {
+            warn("the target has already deleted offsets " + sourceStart + " to " + (start - 1) + " of " + partition
+                    + ", which the source still has");
+        }
+        RangeChecksum original = checksum(partition, sourceRange(partition, start, positionOf(partition)));
+        RangeChecksum copy = checksum(
+                partition,
+                targetRange(
+                        partition,
+                        onlyCompacts ? targetStart : start,
+                        importer(partition).endOffset()));
+        console.report(partition + ": " + original
+                + (original.equals(copy) ? "" : " in the source, but " + copy + " in the target") + "\n");
+        return original.equals(copy);
+    }
+
+    private RangeChecksum checksum(TopicPartition partition, RangeChecksum.Range range) {
+        return isCompacted(partition)
+                ? RangeChecksum.ofLatest(range, !options.ignoreTimestamps, VERIFIED_KEYS_MAX)
+                : RangeChecksum.ofAll(range, !options.ignoreTimestamps);
+    }
+
+    private RangeChecksum.Range sourceRange(TopicPartition partition, long from, long until) {
+        return visitor -> source.read(partition, from, until, visitor);
+    }
+
+    private RangeChecksum.Range targetRange(TopicPartition partition, long from, long until) {
+        return visitor -> copies.read(partition.topic(), partition.partition(), from, until, visitor);
+    }
+
+    private SourceCluster.Topic topicOf(TopicPartition partition) {
+        return Objects.requireNonNull(topics.get(partition.topic()));
+    }
+
+    private boolean isCompacted(TopicPartition partition) {
+        return topicOf(partition).isCompacted();
+    }
+
+    private long positionOf(TopicPartition partition) {
+        return Objects.requireNonNull(positions.get(partition));
+    }
+
+    private long targetStart(TopicPartition partition) {
+        return target.reader(partition.topic(), partition.partition())
+                .offsets()
+                .join()
+                .earliest();
+    }
+
+    private PartitionImporter importer(TopicPartition partition) {
+        return target.importer(partition.topic(), partition.partition());
+    }
+
+    private void warn(String warning) {
+        if (warnings.add(warning)) {
+            console.warn(List.of(warning));
+        }
+    }
+
+    @Override
+    public void close() {
+        writers.shutdownNow();
+    }
+}

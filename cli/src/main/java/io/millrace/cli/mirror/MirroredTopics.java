@@ -1,0 +1,157 @@
+package io.millrace.cli.mirror;
+
+import io.millrace.cli.support.CliException;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.IsolationLevel;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+
+/**
+ * The mirror's topics in the target. The compacted topic {@value #ORIGINS} maps each one's UUID to its source, so that
+ * the mirror never appends to a topic with other content. Not thread-safe.
+ */
+final class MirroredTopics {
+    static final String ORIGINS = "millrace-mirror";
+    private static final String CUT_OVER = "cut over";
+
+    /** The settings that describe the source's brokers and not its data. */
+    private static final Pattern NOT_COPIED =
+            Pattern.compile("min\\.insync\\.replicas|(unclean|remote|local|leader|follower)\\..*");
+
+    private final MillraceClient client;
+    private final Admin admin;
+    private final int replicationFactor;
+    private final Consumer<String> warn;
+    private final Map<String, String> origins = new HashMap<>();
+    private final Map<String, TopicDescription> existing = new HashMap<>();
+    private final Map<String, Map<String, String>> appliedSettings = new HashMap<>();
+
+    MirroredTopics(MillraceClient client, int replicationFactor, Consumer<String> warn) {
+        this.client = client;
+        this.admin = client.admin();
+        this.replicationFactor = replicationFactor;
+        this.warn = warn;
+    }
+
+    void reload() {
+        existing.clear();
+        admin.listTopics(false).forEach(topic -> existing.put(topic.name(), topic));
+        findOrCreate(ORIGINS, 1, Map.of("cleanup.policy", "compact", "flush.policy", "commit"));
+        read(
+                ORIGINS,
+                0,
+                0,
+                client.importer(ORIGINS, 0).endOffset(),
+                record -> origins.put(
+                        Objects.requireNonNull(record.key()).toUtf8(),
+                        Objects.requireNonNullElse(record.value(), Bytes.EMPTY).toUtf8()));
+    }
+
+    /** Creates or updates the copy of a topic. Returns false if it has already been cut over. */
+    boolean prepare(String clusterId, SourceCluster.Topic source) {
+        Map<String, String> retention = new HashMap<>(source.settings());
+        retention.keySet().retainAll(SourceCluster.RETENTION_SETTINGS);
+        TopicDescription topic = findOrCreate(source.name(), source.partitions(), retention);
+        int partitions = topic.partitions().size();
+        String origin = clusterId + " " + source.id();
+        String recorded = origins.get(topic.uuid().toString());
+        if (CUT_OVER.equals(recorded)) {
+            return false;
+        }
+        boolean isCopy = recorded == null
+                ? IntStream.range(0, partitions)
+                        .allMatch(partition ->
+                                client.importer(topic.name(), partition).endOffset() == 0)
+                : recorded.equals(origin);
+        if (!isCopy || partitions > source.partitions()) {
+            throw new CliException(
+                    "topic '" + topic.name()
+                            + "' exists in the target, but is not a copy of the source's current topic. Delete it, or exclude it with --topics");
+        }
+        if (recorded == null) {
+            record(topic, origin);
+        }
+        if (partitions < source.partitions()) {
+            admin.growTopic(topic.name(), source.partitions());
+        }
+        applySettings(source, name -> !name.startsWith("deduplication."));
+        return true;
+    }
+
+    /** Ends the mirroring of a topic for good, and turns on its deduplication, which an import does not allow. */
+    void finish(SourceCluster.Topic source) {
+        applySettings(source, name -> true);
+        record(Objects.requireNonNull(existing.get(source.name())), CUT_OVER);
+    }
+
+    private TopicDescription findOrCreate(String name, int partitions, Map<String, String> settings) {
+        Map<String, String> all = new HashMap<>(settings);
+        all.put("deduplication.window.ms", "off");
+        return existing.computeIfAbsent(name, missing -> admin.createTopic(name, partitions, replicationFactor, all));
+    }
+
+    private void record(TopicDescription topic, String origin) {
+        try (Producer producer = client.newProducer()) {
+            producer.sendSync(ProducerRecord.of(ORIGINS, Bytes.utf8(topic.uuid().toString()), Bytes.utf8(origin)));
+        }
+    }
+
+    private void applySettings(SourceCluster.Topic source, Predicate<String> included) {
+        Map<String, String> wanted = new TreeMap<>(source.settings());
+        wanted.keySet().removeIf(included.negate().or(NOT_COPIED.asMatchPredicate()));
+        Map<String, String> previous = appliedSettings.getOrDefault(source.name(), Map.of());
+        List<String> removed = previous.keySet().stream()
+                .filter(name -> !wanted.containsKey(name))
+                .toList();
+        if (!wanted.equals(previous) && alter(source.name(), wanted, removed).isPresent()) {
+            wanted.forEach((name, value) -> alter(source.name(), Map.of(name, value), List.of())
+                    .ifPresent(problem ->
+                            warn.accept("setting " + name + " of '" + source.name() + "' is not copied: " + problem)));
+            removed.forEach(
+                    name -> alter(source.name(), Map.of(), List.of(name)).ifPresent(warn));
+        }
+        appliedSettings.put(source.name(), wanted);
+    }
+
+    /** Returns the reason if the target refuses the settings. */
+    private Optional<String> alter(String topic, Map<String, String> settings, List<String> reset) {
+        try {
+            admin.alterTopic(topic, settings, reset);
+            return Optional.empty();
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.INVALID_REQUEST) {
+                throw e;
+            }
+            return Optional.of(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Visits the records of an offset range. A copy has no transactions, so those of another writer count too. */
+    void read(String topic, int partition, long from, long until, Consumer<StoredRecord> visitor) {
+        FetchOptions all = FetchOptions.DEFAULT.withIsolationLevel(IsolationLevel.READ_UNCOMMITTED);
+        for (long offset = from; offset < until; ) {
+            FetchedRecords fetched =
+                    client.reader(topic, partition).fetch(offset, all).join();
+            fetched.records().stream().filter(record -> record.offset() < until).forEach(visitor);
+            offset = fetched.nextOffset();
+        }
+    }
+}

@@ -1,0 +1,227 @@
+package io.millrace.cli.mirror;
+
+import io.millrace.cli.support.CliException;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.StoredRecord;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Properties;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.Config;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.GroupListing;
+import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.KafkaFuture;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.jspecify.annotations.Nullable;
+
+/** Read-only access to the source through Kafka's own client. It reads only committed records. Not thread-safe. */
+final class SourceCluster implements AutoCloseable {
+    private static final Duration POLL_TIMEOUT = Duration.ofMillis(200);
+
+    /** These are copied even if they have Kafka's default, because Millrace's default may delete other records. */
+    static final Set<String> RETENTION_SETTINGS = Set.of("cleanup.policy", "retention.ms", "retention.bytes");
+
+    /** A topic. Its id changes when it is created again, except in Kafka before 2.8. */
+    record Topic(String name, String id, int partitions, Map<String, String> settings) {
+        boolean isCompacted() {
+            return settings.getOrDefault("cleanup.policy", "").contains("compact");
+        }
+    }
+
+    /** The records between the previous position of a partition and its new one. */
+    record Chunk(List<StoredRecord> records, long nextOffset) {}
+
+    private final Admin admin;
+    private final KafkaConsumer<byte[], byte[]> consumer;
+    private final Duration timeout;
+
+    SourceCluster(MirrorOptions options, Duration timeout) {
+        this.timeout = timeout;
+        Properties properties = new Properties();
+        int millis = (int) Math.min(timeout.toMillis(), Integer.MAX_VALUE);
+        properties.putAll(Map.of(
+                "client.id",
+                "millrace-mirror",
+                "default.api.timeout.ms",
+                millis,
+                "request.timeout.ms",
+                millis,
+                "max.poll.records",
+                50_000,
+                "fetch.max.bytes",
+                8 << 20,
+                "fetch.max.wait.ms",
+                100,
+                "enable.metrics.push",
+                false));
+        if (options.config != null) {
+            try (InputStream in = Files.newInputStream(options.config)) {
+                properties.load(in);
+            } catch (IOException e) {
+                throw new CliException("cannot read --from-config " + options.config + ": " + e);
+            }
+        }
+        properties.keySet().removeIf(name -> name.toString().startsWith("group."));
+        properties.putAll(Map.of(
+                "bootstrap.servers",
+                options.from,
+                "isolation.level",
+                "read_committed",
+                "auto.offset.reset",
+                "none",
+                "enable.auto.commit",
+                false,
+                "allow.auto.create.topics",
+                false));
+        this.consumer = new KafkaConsumer<>(properties, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+        this.admin = Admin.create(properties);
+    }
+
+    String clusterId() {
+        return await(admin.describeCluster().clusterId());
+    }
+
+    List<Topic> topics(Predicate<String> selected) {
+        List<String> names =
+                await(admin.listTopics().names()).stream().filter(selected).toList();
+        var configs = await(admin.describeConfigs(
+                        names.stream().map(SourceCluster::resource).toList())
+                .all());
+        return await(admin.describeTopics(names).allTopicNames()).values().stream()
+                .map(topic -> new Topic(
+                        topic.name(),
+                        topic.topicId().toString(),
+                        topic.partitions().size(),
+                        settingsOf(Objects.requireNonNull(configs.get(resource(topic.name()))))))
+                .toList();
+    }
+
+    private static ConfigResource resource(String topic) {
+        return new ConfigResource(ConfigResource.Type.TOPIC, topic);
+    }
+
+    private static Map<String, String> settingsOf(Config config) {
+        return config.entries().stream()
+                .filter(entry ->
+                        entry.value() != null && (!entry.isDefault() || RETENTION_SETTINGS.contains(entry.name())))
+                .collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));
+    }
+
+    Map<TopicPartition, Long> startOffsets(Set<TopicPartition> partitions) {
+        return offsets(partitions, OffsetSpec.earliest());
+    }
+
+    Map<TopicPartition, Long> highWatermarks(Set<TopicPartition> partitions) {
+        return offsets(partitions, OffsetSpec.latest());
+    }
+
+    private Map<TopicPartition, Long> offsets(Set<TopicPartition> partitions, OffsetSpec spec) {
+        var request = partitions.stream().collect(Collectors.toMap(partition -> partition, partition -> spec));
+        return await(admin.listOffsets(request).all()).entrySet().stream()
+                .collect(Collectors.toMap(
+                        Map.Entry::getKey, entry -> entry.getValue().offset()));
+    }
+
+    /** Returns the consumer groups. The filter is applied here, because older brokers cannot filter by type. */
+    List<String> groups() {
+        return await(admin.listGroups().all()).stream()
+                .filter(group -> Set.of("", "consumer", "streams").contains(group.protocol()))
+                .map(GroupListing::groupId)
+                .toList();
+    }
+
+    Map<TopicPartition, OffsetAndMetadata> committed(String group) {
+        return await(admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata()).entrySet().stream()
+                .filter(entry -> entry.getValue() != null)
+                .collect(Collectors.toMap(
+                        Map.Entry::getKey,
+                        entry -> new OffsetAndMetadata(
+                                entry.getValue().offset(), entry.getValue().metadata())));
+    }
+
+    /** Reads exactly these partitions from now on. */
+    void seek(Map<TopicPartition, Long> positions) {
+        consumer.assign(positions.keySet());
+        positions.forEach(consumer::seek);
+    }
+
+    /** Returns a chunk for each partition that has advanced, even if only over markers or removed records. */
+    Map<TopicPartition, Chunk> poll() {
+        var polled = consumer.poll(POLL_TIMEOUT);
+        Map<TopicPartition, Chunk> chunks = new HashMap<>();
+        polled.nextOffsets()
+                .forEach((partition, next) -> chunks.put(
+                        partition,
+                        new Chunk(
+                                polled.records(partition).stream()
+                                        .map(SourceCluster::convert)
+                                        .toList(),
+                                next.offset())));
+        return chunks;
+    }
+
+    /** Visits the records of an offset range. Call {@link #seek} before the next poll. */
+    void read(TopicPartition partition, long from, long until, Consumer<StoredRecord> visitor) {
+        seek(Map.of(partition, from));
+        long progressNanos = System.nanoTime();
+        for (long position = from; position < until; ) {
+            Chunk chunk = poll().get(partition);
+            if (chunk != null) {
+                chunk.records().stream()
+                        .filter(record -> record.offset() < until)
+                        .forEach(visitor);
+                position = chunk.nextOffset();
+                progressNanos = System.nanoTime();
+            } else if (System.nanoTime() - progressNanos > timeout.toNanos()) {
+                throw new TimeoutException("Timed out reading " + partition + " at offset " + position);
+            }
+        }
+    }
+
+    private static StoredRecord convert(ConsumerRecord<byte[], byte[]> record) {
+        List<Header> headers = Stream.of(record.headers().toArray())
+                .map(header -> new Header(header.key(), wrap(header.value())))
+                .toList();
+        return new StoredRecord(
+                record.offset(),
+                Math.max(RecordBatch.NO_TIMESTAMP, record.timestamp()),
+                wrap(record.key()),
+                wrap(record.value()),
+                headers);
+    }
+
+    private static @Nullable Bytes wrap(byte @Nullable [] bytes) {
+        return bytes == null ? null : Bytes.wrap(bytes);
+    }
+
+    private static <T> T await(KafkaFuture<T> future) {
+        return future.toCompletionStage().toCompletableFuture().join();
+    }
+
+    @Override
+    public void close() {
+        try (consumer) {
+            admin.close(Duration.ZERO);
+        }
+    }
+}

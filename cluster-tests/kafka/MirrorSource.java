@@ -1,0 +1,53 @@
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+/**
+ * The workload of .ci/mirror. It writes transactions to a plain and a compacted topic, and aborts every third, until
+ * its standard input has data. The argument is Kafka's address.
+ */
+public final class MirrorSource {
+    private static final TopicPartition LEDGER = new TopicPartition("mirrored-ledger", 0);
+    private static final String TABLE = "mirrored-table";
+
+    public static void main(String[] args) throws Exception {
+        Map<String, Object> config = Map.of("bootstrap.servers", args[0], "transactional.id", "source");
+        try (Admin admin = Admin.create(config);
+                var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer())) {
+            var compacted = Map.of("cleanup.policy", "compact", "segment.ms", "500", "min.cleanable.dirty.ratio", "0");
+            var ledger = new NewTopic(LEDGER.topic(), 2, (short) 1).configs(Map.of("retention.ms", "86400000"));
+            admin.createTopics(List.of(ledger, new NewTopic(TABLE, 1, (short) 1).configs(compacted))).all().get();
+            producer.initTransactions();
+            for (int round = 0; System.in.available() == 0; round++) {
+                boolean aborts = round % 3 == 2;
+                producer.beginTransaction();
+                for (int i = 0; i < 50; i++) {
+                    String value = (aborts ? "aborted-" : "committed-") + round + "-" + i;
+                    var entry = new ProducerRecord<>(LEDGER.topic(), i % 2, "key-" + i, value);
+                    entry.headers().add("round", Integer.toString(round).getBytes());
+                    producer.send(entry);
+                    producer.send(new ProducerRecord<>(TABLE, "key-" + (round + i), i % 7 == round % 7 ? null : value));
+                }
+                producer.flush();
+                Thread.sleep(50); // limits the rate, and lets the mirror meet open transactions
+                if (aborts) {
+                    producer.abortTransaction();
+                } else {
+                    producer.commitTransaction();
+                }
+                if (round == 1) {
+                    admin.deleteRecords(Map.of(LEDGER, RecordsToDelete.beforeOffset(5))).all().get();
+                    admin.alterConsumerGroupOffsets("mirrored", Map.of(LEDGER, new OffsetAndMetadata(17))).all().get();
+                    System.out.println("writing");
+                }
+            }
+        }
+    }
+}
