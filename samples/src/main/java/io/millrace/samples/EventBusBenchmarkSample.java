@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * docs/benchmarks.md defines the columns.
  *
  * <p>Each argument after the brokers adds a round of bursts, and gives its pace in events per second. With 0, each burst
- * is published at once. The default is one such round.
+ * is published at once. The default is three such rounds, which also warm up the JVMs, and two paced ones.
  */
 public final class EventBusBenchmarkSample {
     private static final List<Integer> BURSTS = List.of(300, 800, 1500, 3000);
@@ -69,7 +69,7 @@ public final class EventBusBenchmarkSample {
 
     public static void main(String[] args) {
         List<Integer> paces =
-                args.length > 1 ? Stream.of(args).skip(1).map(Integer::valueOf).toList() : List.of(0);
+                args.length > 1 ? Stream.of(args).skip(1).map(Integer::valueOf).toList() : List.of(0, 0, 0, 4000, 400);
         Sample.run(args, client -> new EventBusBenchmarkSample().run(client, paces));
     }
 

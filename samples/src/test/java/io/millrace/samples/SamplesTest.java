@@ -34,7 +34,9 @@ class SamplesTest {
     @MethodSource("samples")
     void sampleRunsSuccessfullyTwice(String sample, EmbeddedCluster cluster) throws ReflectiveOperationException {
         Method main = Class.forName("io.millrace.samples." + sample).getMethod("main", String[].class);
-        Object arguments = new String[] {cluster.bootstrap()};
+        Object arguments = sample.contains("Benchmark")
+                ? new String[] {cluster.bootstrap(), "0"} // a single round
+                : new String[] {cluster.bootstrap()};
         main.invoke(null, arguments);
         main.invoke(null, arguments); // the second run finds the data of the first
     }
