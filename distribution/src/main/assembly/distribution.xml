@@ -34,6 +34,7 @@
         <include>testkit/README.md</include>
       </includes>
       <excludes>
+        <exclude>deploy/compose/secrets/**</exclude>
         <exclude>samples/**/target/**</exclude>
         <exclude>samples/**/node_modules/**</exclude>
       </excludes>

@@ -1,0 +1,66 @@
+# Three secure brokers for clients on the same host. In the root of a checkout:
+#
+#   mvn -B -DskipTests package
+#   docker build -f deploy/docker/Dockerfile -t millrace .
+#   bin/millrace security init deploy/compose/secrets --context compose --host 'localhost,broker-{id}'
+#   sudo chown -R 10001 deploy/compose/secrets/broker-*
+#   docker compose -f deploy/compose/compose.yaml up -d
+#   bin/millrace context use compose && bin/millrace cluster status
+#
+# The console is at https://localhost:9192.
+name: millrace
+
+x-broker: &broker
+  image: millrace
+  pull_policy: never
+  command: [broker, start, --config, /security/security.conf]
+  restart: unless-stopped
+  stop_grace_period: 60s # must exceed millrace.shutdown-timeout
+  mem_limit: 1g
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-environment: &environment
+  MILLRACE_CLUSTER_SEEDS: broker-1:9192,broker-2:9192,broker-3:9192
+  MILLRACE_CLUSTER_METADATA_VOTERS: 1,2,3
+  MILLRACE_CLUSTER_BIND_HOST: 0.0.0.0
+  MILLRACE_CLIENT_HOST: 0.0.0.0
+  MILLRACE_CLIENT_ADVERTISED_HOST: localhost
+  MILLRACE_HTTP_HOST: 0.0.0.0
+
+services:
+  broker-1:
+    <<: *broker
+    environment:
+      <<: *environment
+      MILLRACE_BROKER_ID: 1
+      MILLRACE_CLUSTER_HOST: broker-1
+      MILLRACE_HTTP_ADVERTISED_HOST: broker-1
+      MILLRACE_CLIENT_ADVERTISED_PORT: 9092
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9192:9192"]
+    volumes: ["data-1:/data", "./secrets/broker-1:/security:ro"]
+  broker-2:
+    <<: *broker
+    environment:
+      <<: *environment
+      MILLRACE_BROKER_ID: 2
+      MILLRACE_CLUSTER_HOST: broker-2
+      MILLRACE_HTTP_ADVERTISED_HOST: broker-2
+      MILLRACE_CLIENT_ADVERTISED_PORT: 9093
+    ports: ["127.0.0.1:9093:9092", "127.0.0.1:9193:9192"]
+    volumes: ["data-2:/data", "./secrets/broker-2:/security:ro"]
+  broker-3:
+    <<: *broker
+    environment:
+      <<: *environment
+      MILLRACE_BROKER_ID: 3
+      MILLRACE_CLUSTER_HOST: broker-3
+      MILLRACE_HTTP_ADVERTISED_HOST: broker-3
+      MILLRACE_CLIENT_ADVERTISED_PORT: 9094
+    ports: ["127.0.0.1:9094:9092", "127.0.0.1:9194:9192"]
+    volumes: ["data-3:/data", "./secrets/broker-3:/security:ro"]
+
+volumes:
+  data-1:
+  data-2:
+  data-3:
