@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import io.millrace.controller.metadata.FeatureRange;
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -258,6 +259,9 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onMetadataChanged(MetadataChanged message) {
         MetadataView.State state = message.state();
+int level = state.metadata().featureLevel();
+// Checked first, because entries of an unsupported level can be the cause of a failure.
+if (level > FeatureRange.SUPPORTED.max()) { return shutDown(new Broker.Misconfiguration(FeatureRange.SUPPORTED.conflictWith(level).orElseThrow())); }
         if (state.failure().isPresent()) {
             String problem = state.failure().get();
             return OutOfSpace.matchesMessage(problem)
@@ -267,6 +271,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
         if (state.caughtUp()) {
+try { resources.dataDirectory().raiseFeatureLevel(level); } catch (StartupException e) { return refuseToRun(String.valueOf(e.getMessage())); }
             // Without the initial users, the broker would reject their passwords as wrong.
             if (!initialUsers.isPending(metadata)) {
                 readiness.markMet(Readiness.Condition.METADATA);

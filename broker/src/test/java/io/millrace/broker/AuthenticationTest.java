@@ -96,7 +96,7 @@ class AuthenticationTest {
         for (String path : List.of("/ready", "/alive")) {
             assertThat(anonymousStatus(path)).as(path).isEqualTo(200);
         }
-        for (String path : List.of("/metrics", "/cluster/members", "/bootstrap/status", "/ready/../metrics", "/x")) {
+        for (String path : List.of("/metrics", "/cluster/members", "/bootstrap/v1/status", "/ready/../metrics", "/x")) {
             assertThat(anonymousStatus(path)).as(path).isEqualTo(401);
         }
     }

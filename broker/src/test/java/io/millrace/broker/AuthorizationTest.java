@@ -114,7 +114,8 @@ class AuthorizationTest {
             entry("DrainBroker", "{'brokerId':9}"),
             entry("UndrainBroker", "{'brokerId':1}"),
             entry("UnregisterBroker", "{'brokerId':9}"),
-            entry("AddVoter", "{'brokerId':1}"),
+            entry("UpgradeFeatures", "{'featureLevel':1}"),
+entry("AddVoter", "{'brokerId':1}"),
             entry("RemoveVoter", "{'brokerId':9}"),
             entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),
             entry("POST /api/v1/loggers", "{'logger':'ROOT','level':'INFO'}"),
@@ -193,8 +194,8 @@ class AuthorizationTest {
                                 "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
                                 "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
                                 "GET /cluster/members",
-                                "POST /bootstrap/status",
-                                "POST /bootstrap/support"))
+                                "POST /bootstrap/v1/status",
+                                "POST /bootstrap/v1/support"))
                 .flatMap(names -> names.stream())
                 .sorted();
     }

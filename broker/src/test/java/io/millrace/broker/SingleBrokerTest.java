@@ -450,7 +450,7 @@ class SingleBrokerTest extends SingleBrokerTestBase {
             assertThat(broker.http("HEAD", readOnly).statusCode()).isEqualTo(200);
         }
         assertThat(broker.http("/cluster/members").body()).contains("broker-1");
-        assertThat(broker.http("POST", "/bootstrap/status").statusCode())
+        assertThat(broker.http("POST", "/bootstrap/v1/status").statusCode())
                 .as("without a request")
                 .isEqualTo(400);
         assertThat(broker.http("/alive").statusCode()).isEqualTo(200);

@@ -1,5 +1,6 @@
 package io.millrace.cli;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -65,6 +66,14 @@ class CliWithBrokersTest {
         client.close();
         cluster.close();
     }
+
+@Test
+void featureLevelIsShownAndCannotExceedWhatBrokersSupport() throws Exception {
+assertThat(cli("cluster features").out()).startsWith("feature level 1\n");
+assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
+assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 1\n");
+assertThatThrownBy(() -> client.admin().upgradeFeatures(2)).hasMessageContaining("broker 1 supports only level 1");
+}
 
     @Test
     void brokersReportTheSameVersionAsTheCli() throws Exception {
@@ -266,7 +275,8 @@ class CliWithBrokersTest {
                 "transaction describe json",
                 "cluster",
                 "cluster status",
-                "cluster voters list",
+                "cluster features",
+"cluster voters list",
                 "context list",
                 "whoami",
                 "quota list",

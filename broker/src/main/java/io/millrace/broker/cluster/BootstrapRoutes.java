@@ -1,5 +1,6 @@
 package io.millrace.broker.cluster;
 
+import akka.http.javadsl.server.PathMatchers;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.typed.javadsl.Adapter;
 import akka.cluster.typed.Cluster;
@@ -40,7 +41,7 @@ public final class BootstrapRoutes extends AllDirectives implements ManagementRo
     @Override
     public Route routes(ManagementRouteProviderSettings settings) {
         return pathPrefix(
-                "bootstrap",
+                PathMatchers.segment("bootstrap").slash("v1"),
                 () -> concat(
                         json("status", BootstrapService.StatusRequest.class, this::status),
                         json("support", BootstrapService.SupportRequest.class, this::support)));

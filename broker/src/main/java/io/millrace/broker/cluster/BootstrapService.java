@@ -48,7 +48,7 @@ public final class BootstrapService extends Setup {
     }
 
     /**
-     * The request of {@code POST /bootstrap/status}; the response is a {@link BrokerStatus}.
+     * The request of {@code POST /bootstrap/v1/status}; the response is a {@link BrokerStatus}.
      *
      * @param brokerId the sender's id
      * @param from the sender's HTTP address
@@ -58,7 +58,7 @@ public final class BootstrapService extends Setup {
             implements Request {}
 
     /**
-     * The request of {@code POST /bootstrap/support}; the response is a boolean.
+     * The request of {@code POST /bootstrap/v1/support}; the response is a boolean.
      *
      * @param brokerId the sender's id
      * @param candidate the node id of the broker that wants to form the cluster

@@ -188,7 +188,7 @@ final class PeerClient {
     private HttpURLConnection open(Endpoint peer, String name) throws IOException {
         // The peer may not know the name by which this broker calls it, but it accepts every address as Host.
         String address = InetAddress.getByName(peer.host()).getHostAddress();
-        URL url = new URL(tls.isPresent() ? "https" : "http", address, peer.port(), "/bootstrap/" + name);
+        URL url = new URL(tls.isPresent() ? "https" : "http", address, peer.port(), "/bootstrap/v1/" + name);
         HttpURLConnection connection = (HttpURLConnection) url.openConnection(Proxy.NO_PROXY);
         if (connection instanceof HttpsURLConnection https) {
             BrokerTls own = tls.orElseThrow();

@@ -1,5 +1,6 @@
 package io.millrace.broker.storage;
 
+import io.millrace.controller.metadata.FeatureRange;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -179,6 +180,17 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
+    /**
+     * Records a higher feature level, so that a release without support for it does not open the logs.
+     *
+     * @throws StartupException if the file cannot be written
+     */
+    public synchronized void raiseFeatureLevel(int level) {
+        if (level > metadata.featureLevel()) {
+            replace(metadata.withFeatureLevel(level));
+        }
+    }
+
     private void replace(DirectoryMetadata next) {
         try {
             write(path, next);
@@ -249,6 +261,9 @@ public final class DataDirectory implements AutoCloseable {
         DirectoryMetadata metadata;
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
+int level = json.path("featureLevel").asInt();
+Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
+if (level != 0 && conflict.isPresent()) { throw new StartupException("cannot use " + directory + ": " + conflict.get()); }
             JsonNode version = json.path("formatVersion");
             if (version.isInt() && version.intValue() != DirectoryMetadata.FORMAT_VERSION) {
                 throw new StartupException(directory + " has format version " + version

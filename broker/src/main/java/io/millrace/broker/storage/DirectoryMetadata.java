@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param registeredAt a metadata log index at which the directory was registered and held no replica yet; null until
  *     then
  * @param secured whether a broker with security has ever opened the directory
+ * @param featureLevel the highest feature level that the broker has seen in the metadata; 0 until then
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record DirectoryMetadata(
@@ -27,8 +28,8 @@ record DirectoryMetadata(
         @JsonProperty(value = "configuredVoters", required = true) Set<Integer> configuredVoters,
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt,
-        @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured) {
-    static final int FORMAT_VERSION = 5;
+        @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured, @JsonProperty("featureLevel") int featureLevel) {
+    static final int FORMAT_VERSION = 6;
 
     DirectoryMetadata {
         configuredVoters = new TreeSet<>(configuredVoters);
@@ -43,26 +44,28 @@ record DirectoryMetadata(
                 configuredVoters,
                 null,
                 null,
-                false);
+                false, 0);
     }
 
     DirectoryMetadata withConfiguredVoters(Set<Integer> voters) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, voters, cluster, registeredAt, secured);
+                formatVersion, brokerId, directoryId, clusterName, voters, cluster, registeredAt, secured, featureLevel);
     }
 
     DirectoryMetadata withCluster(ClusterRecord record) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, record, registeredAt, secured);
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, record, registeredAt, secured, featureLevel);
     }
 
     DirectoryMetadata registered(long index) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index, secured);
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index, secured, featureLevel);
     }
 
     DirectoryMetadata asSecured() {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, registeredAt, true);
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, registeredAt, true, featureLevel);
     }
+
+DirectoryMetadata withFeatureLevel(int level) { return new DirectoryMetadata(formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, registeredAt, secured, level); }
 }

@@ -64,6 +64,18 @@ class DataDirectoryTest {
     }
 
     @Test
+void unsupportedFeatureLevelIsRefused() {
+int level = FeatureRange.SUPPORTED.max() + 1;
+try (DataDirectory directory = open(root, 1, "c")) {
+directory.raiseFeatureLevel(level);
+directory.raiseFeatureLevel(1);
+directory.bind(CLUSTER);
+}
+
+assertThatThrownBy(() -> open(root, 1, "c")).isInstanceOf(StartupException.class).hasMessageContainingAll("feature level " + level, "install a newer release");
+}
+
+@Test
     void votersThatConflictWithClusterAreRefused() {
         DataDirectory.open(settings(root, 1, "c", "1")).close();
         try (DataDirectory directory = DataDirectory.open(settings(root, 1, "c", "9"))) { // not bound yet
@@ -161,7 +173,7 @@ class DataDirectoryTest {
                 .hasMessageContaining("damaged");
         assertThat(Files.readString(metadataFile)).hasSize(good.length() / 2);
 
-        Files.writeString(metadataFile, good.replace("\"formatVersion\" : 5", "\"formatVersion\" : 2"));
+        Files.writeString(metadataFile, good.replace("\"formatVersion\" : " + DirectoryMetadata.FORMAT_VERSION, "\"formatVersion\" : 2"));
         assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContaining("format version 2");

@@ -299,6 +299,24 @@ public interface Admin {
     List<Integer> removeVoter(int brokerId);
 
     /**
+     * Returns the cluster's feature level and the levels that each broker supports.
+     *
+     * @return the levels as the responding broker sees them
+     * @throws MillraceException for a common error
+     */
+    FeatureDescription describeFeatures();
+
+    /**
+     * Raises the cluster's feature level. This cannot be undone: releases without support for it no longer start.
+     *
+     * @param level the new level
+     * @return false if the cluster already had this level
+     * @throws MillraceException INVALID_REQUEST if the level is lower than the current one or a registered broker does
+     *     not support it, or a common error
+     */
+    boolean upgradeFeatures(int level);
+
+    /**
      * Changes dynamic broker settings at runtime. {@link BrokerConfig.Setting#dynamic} shows which settings are
      * dynamic.
      *

@@ -518,9 +518,9 @@ class AttackTest {
         String host = "Host: 127.0.0.1";
         String json = "Content-Type: application/json";
 
-        assertThat(Attacker.http(attacker.http(), "POST /bootstrap/support", body, host, json))
+        assertThat(Attacker.http(attacker.http(), "POST /bootstrap/v1/support", body, host, json))
                 .isEqualTo(200);
-        for (String request : List.of("POST /bootstrap/support", "POST /bootstrap/status")) {
+        for (String request : List.of("POST /bootstrap/v1/support", "POST /bootstrap/v1/status")) {
             assertThat(Attacker.http(attacker.http(), request, body, host, json, "Origin: http://evil.example"))
                     .isEqualTo(403);
         }

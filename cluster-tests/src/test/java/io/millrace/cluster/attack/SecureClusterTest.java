@@ -216,7 +216,7 @@ class SecureClusterTest {
             byte[] body = "{\"brokerId\": 1, \"candidate\": \"x\"}".getBytes(US_ASCII);
             return Attacker.http(
                     connection,
-                    "POST /bootstrap/support",
+                    "POST /bootstrap/v1/support",
                     body,
                     "Host: 127.0.0.1",
                     "Content-Type: application/json",

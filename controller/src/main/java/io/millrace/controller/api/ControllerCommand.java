@@ -275,6 +275,13 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             implements Request {}
 
     /**
+     * Raises the feature level. Replies: {@link ControllerReply.Changed}, {@link ControllerReply.InvalidRequest},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     */
+    @SerialName("controller.upgrade-features")
+    record UpgradeFeatures(int level, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
+
+    /**
      * Changes the dynamic settings of one broker or of all brokers. Replies: {@link ControllerReply.Changed} (with the
      * number of brokers), {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidBrokerSettings},
      * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.

@@ -13,10 +13,16 @@ import java.util.Optional;
  * @param rack the broker's failure domain, if configured
  * @param capacity the configured relative capacity; a broker with capacity 2 gets twice as many replicas as one with
  *     capacity 1
+ * @param featureLevels the levels that the broker supported when it last started
  */
 public record BrokerRegistration(
-        int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity) {
+        int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity, FeatureRange featureLevels) {
     public static final double DEFAULT_CAPACITY = 1;
+
+    /** Creates a registration with the feature levels of this build. */
+    public BrokerRegistration(int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity) {
+        this(brokerId, directoryId, client, http, rack, capacity, FeatureRange.SUPPORTED);
+    }
 
     /** Creates a registration with the default capacity. */
     public BrokerRegistration(int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack) {

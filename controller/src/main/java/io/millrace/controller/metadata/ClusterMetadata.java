@@ -30,6 +30,7 @@ import java.util.stream.Collectors;
  *     reverted
  * @param quorum the voters of the metadata group
  * @param security the users, ACL rules and quotas
+ * @param featureLevel selects the formats that brokers may write; it never falls, and all registered brokers support it
  */
 public record ClusterMetadata(
         Optional<String> clusterId,
@@ -41,7 +42,7 @@ public record ClusterMetadata(
         DynamicSettings brokerSettings,
         boolean rebalancing,
         MetadataQuorum quorum,
-        SecurityMetadata security,
+        SecurityMetadata security, int featureLevel,
         long appliedIndex) {
 
     /**
@@ -84,7 +85,7 @@ public record ClusterMetadata(
                 DynamicSettings.NONE,
                 false,
                 MetadataQuorum.UNKNOWN,
-                SecurityMetadata.EMPTY,
+                SecurityMetadata.EMPTY, FeatureRange.INITIAL_LEVEL,
                 appliedIndex);
     }
 
@@ -188,6 +189,7 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.ChangeSecurity change) {
             return SecurityRules.apply(advanced, change);
         }
+if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advanced.upgradeFeatures(upgrade.level()); }
         throw new IllegalStateException("Unhandled command: " + command);
     }
 
@@ -221,7 +223,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 quorum,
-                security,
+                security, featureLevel,
                 index);
     }
 
@@ -244,7 +246,7 @@ public record ClusterMetadata(
                         brokerSettings,
                         rebalancing,
                         quorum,
-                        security,
+                        security, featureLevel,
                         appliedIndex),
                 new MetadataResult.Claimed(epoch, id));
     }
@@ -256,7 +258,7 @@ public record ClusterMetadata(
         if (theirs.isPresent() && !theirs.get().equals(ours)) {
             return reject(new MetadataResult.WrongCluster(ours, theirs.get()));
         }
-        Optional<String> problem = broker.problem();
+        Optional<String> problem = broker.problem().or(() -> broker.featureLevels().conflictWith(featureLevel));
         if (problem.isPresent()) {
             return reject(new MetadataResult.Invalid(problem.get()));
         }
@@ -430,9 +432,37 @@ public record ClusterMetadata(
                 brokerSettings,
                 command.rebalancing(),
                 quorum,
-                security,
+                security, featureLevel,
                 appliedIndex);
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
+    }
+
+    private Applied upgradeFeatures(int level) {
+        if (level == featureLevel) {
+            return new Applied(this, new MetadataResult.Changed(0));
+        }
+        Optional<String> problem = validateFeatureLevel(level);
+        if (problem.isPresent()) {
+            return reject(new MetadataResult.Invalid("cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get()));
+        }
+        ClusterMetadata after = new ClusterMetadata(clusterId, controllerEpoch, controllerId, brokers, draining, topics, brokerSettings, rebalancing, quorum, security, level, appliedIndex);
+        return new Applied(after, new MetadataResult.Changed(brokers.size()));
+    }
+
+    private Optional<String> validateFeatureLevel(int level) {
+        if (level < featureLevel) {
+            return Optional.of("the level is never lowered");
+        }
+        for (int id : knownBrokers()) {
+            BrokerRegistration broker = brokers.get(id);
+            if (broker == null) {
+                return Optional.of("metadata voter " + id + " has never registered; start or remove it first");
+            }
+            if (!broker.featureLevels().contains(level)) {
+                return Optional.of("broker " + id + " supports " + broker.featureLevels() + "; upgrade or unregister it first");
+            }
+        }
+        return Optional.empty();
     }
 
     /** Returns the number of replicas that a broker hosts or is being assigned. */
@@ -503,7 +533,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 quorum,
-                security,
+                security, featureLevel,
                 appliedIndex);
     }
 
@@ -519,7 +549,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 quorum,
-                security,
+                security, featureLevel,
                 appliedIndex);
     }
 
@@ -534,7 +564,7 @@ public record ClusterMetadata(
                 after,
                 rebalancing,
                 quorum,
-                security,
+                security, featureLevel,
                 appliedIndex);
     }
 
@@ -549,7 +579,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 after,
-                security,
+                security, featureLevel,
                 appliedIndex);
     }
 
@@ -565,7 +595,7 @@ public record ClusterMetadata(
                 brokerSettings,
                 rebalancing,
                 quorum,
-                after,
+                after, featureLevel,
                 appliedIndex);
     }
 

@@ -160,4 +160,7 @@ public sealed interface MetadataCommand {
      * @param id the same for all attempts of a request; a repeated change succeeds without being applied again
      */
     record ChangeSecurity(long epoch, UUID id, SecurityChange change) implements MetadataCommand {}
+
+    /** Raises the feature level, if every broker supports the new one. */
+    record UpgradeFeatures(long epoch, int level) implements MetadataCommand {}
 }

@@ -58,6 +58,6 @@ public sealed interface MetadataResult {
     /** Rejected: a rule about users, ACL rules or quotas forbids the change. */
     record SecurityChangeRejected(SecurityRejection reason) implements MetadataResult {}
 
-    /** Rejected: the command is invalid. A correct controller never proposes such a command. */
+    /** Rejected: the command is invalid. */
     record Invalid(String problem) implements MetadataResult {}
 }

@@ -52,7 +52,8 @@ public final class MetadataCodec {
             Map.entry("set-broker-settings", MetadataCommand.SetBrokerSettings.class),
             Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
-            Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
+            Map.entry("upgrade-features", MetadataCommand.UpgradeFeatures.class),
+Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
 
     private static final Map<Class<? extends MetadataCommand>, String> NAMES =
             TYPES.entrySet().stream().collect(Collectors.toUnmodifiableMap(Map.Entry::getValue, Map.Entry::getKey));
@@ -118,10 +119,7 @@ public final class MetadataCodec {
     static ClusterMetadata decodeState(Payload payload) {
         try {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-            ObjectNode state = withoutVersion(tree);
-            // Snapshots from before the security metadata existed lack the field.
-            state.putIfAbsent("security", JSON.valueToTree(SecurityMetadata.EMPTY));
-            return JSON.treeToValue(state, ClusterMetadata.class);
+            return JSON.treeToValue(withoutVersion(tree), ClusterMetadata.class);
         } catch (IOException e) {
             throw malformed(e);
         }

@@ -93,7 +93,8 @@ class ClusterMetadataTest {
                         new MetadataCommand.SetRebalancing(1, true),
                         new MetadataCommand.ChangeSecurity(
                                 1, new UUID(0, 1), SecuritySamples.changes().get(0)),
-                        new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
+                        new MetadataCommand.UpgradeFeatures(1, 1),
+new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
     }
 
     private static MetadataCommand settings(OptionalInt broker, Map<String, String> settings) {

@@ -83,7 +83,7 @@ class MetadataCodecTest {
                     5, OptionalInt.empty(), new TreeMap<>(Map.of("reassignment.max-per-broker", "2"))),
             new MetadataCommand.SetBrokerSettings(5, OptionalInt.of(2), new TreeMap<>()),
             new MetadataCommand.SetRebalancing(5, true),
-            new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))));
+            new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))), new MetadataCommand.UpgradeFeatures(5, 2));
 
     @Test
     void commandFormatMatchesTheGoldenFile() throws IOException {
@@ -119,12 +119,7 @@ class MetadataCodecTest {
         Payload encoded = MetadataCodec.encodeState(metadata);
 
         String golden = String.join("", golden("metadata-snapshot-v2.json"));
-        String withoutSecurity = golden.replaceFirst("\"security\":.*\"recentChanges\":\\[]},", "");
         assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8)).isEqualTo(golden);
-        assertThat(withoutSecurity).doesNotContain("security");
-        assertThat(MetadataCodec.decodeState(Payload.wrap(withoutSecurity.getBytes(StandardCharsets.UTF_8))))
-                .as("a snapshot from before the security metadata existed")
-                .isEqualTo(metadata);
         assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
         assertThat(MetadataCodec.decodeState(MetadataCodec.encodeState(ClusterMetadata.EMPTY)))
                 .isEqualTo(ClusterMetadata.EMPTY);

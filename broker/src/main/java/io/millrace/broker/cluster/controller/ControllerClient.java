@@ -208,6 +208,12 @@ public final class ControllerClient {
                         expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
     }
 
+    /** Raises the feature level. Completes with whether it changed, or fails with an {@link ApiException}. */
+    public CompletionStage<Boolean> upgradeFeatures(int level, Duration timeout) {
+        return ask(NO_TOPIC, timeout, (millis, replyTo) -> new ControllerCommand.UpgradeFeatures(level, millis, replyTo))
+                .thenApply(reply -> expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
+    }
+
     /**
      * Alters dynamic broker settings. Completes when the change is committed, with whether any setting changed; fails
      * with an {@link ApiException}.

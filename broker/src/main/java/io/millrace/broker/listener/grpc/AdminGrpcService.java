@@ -1,5 +1,9 @@
 package io.millrace.broker.listener.grpc;
 
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import akka.grpc.javadsl.Metadata;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterAdminApi;
@@ -134,6 +138,12 @@ final class AdminGrpcService implements AdminServicePowerApi {
     }
 
     @Override
+public CompletionStage<DescribeFeaturesResponse> describeFeatures(DescribeFeaturesRequest request, Metadata metadata) { return cluster.describeFeatures(CallContexts.of(metadata)); }
+
+@Override
+public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(UpgradeFeaturesRequest request, Metadata metadata) { return cluster.upgradeFeatures(request, CallContexts.of(metadata)); }
+
+@Override
     public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, Metadata metadata) {
         return cluster.listVoters(request, CallContexts.of(metadata));
     }

@@ -1,5 +1,10 @@
 package io.millrace.broker.listener.http;
 
+import io.millrace.broker.api.admin.ClusterAdminApi;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.error.ApiError;
 import java.util.List;
@@ -8,13 +13,14 @@ import java.util.List;
 final class ClusterEndpoints {
     private ClusterEndpoints() {}
 
-    static List<HttpEndpoint> endpoints(InspectionApi api) {
+    static List<HttpEndpoint> endpoints(InspectionApi api, ClusterAdminApi admin) {
         return List.of(
                 HttpEndpoint.json("/api/v1/brokers", request -> api.brokers(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/status", request -> api.status(request.caller())),
                 HttpEndpoint.json("/api/v1/disk", request -> api.disk(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/controller", request -> api.controller(request.caller())),
-                HttpEndpoint.json("/api/v1/voters", request -> api.voters(request.caller())),
+                HttpEndpoint.asyncJson("/api/v1/features", request -> admin.describeFeatures(request.caller()).thenApply(ProtoJson::fields)),
+HttpEndpoint.json("/api/v1/voters", request -> api.voters(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/metadata", request -> api.metadataGroup(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/groups", request -> api.groups(request.caller())),
                 HttpEndpoint.asyncJson(

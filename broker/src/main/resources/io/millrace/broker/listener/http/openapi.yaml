@@ -286,6 +286,29 @@ paths:
           description: The brokers
           content: {application/json: {schema: {$ref: "#/components/schemas/Brokers"}}}
         "503": {$ref: "#/components/responses/Error"}
+  /api/v1/features:
+    get:
+      tags: [cluster]
+      operationId: features
+      summary: Get the feature level and the levels that each broker supports (AdminService.DescribeFeatures)
+      responses:
+        "200":
+          description: The levels
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  featureLevel: {type: integer}
+                  brokers:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        brokerId: {type: integer}
+                        levelMin: {type: integer}
+                        levelMax: {type: integer}
+        "503": {$ref: "#/components/responses/Error"}
   /api/v1/voters:
     get:
       tags: [cluster]
@@ -935,6 +958,31 @@ paths:
         "200":
           description: The change is committed; /api/v1/voters shows its progress
           content: {application/json: {schema: {$ref: "#/components/schemas/VoterChanged"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/upgrade-features:
+    post:
+      tags: [changes]
+      operationId: upgradeFeatures
+      summary: Raise the feature level, which cannot be undone (AdminService.UpgradeFeatures)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [featureLevel]
+              properties:
+                featureLevel: {type: integer}
+            example: {featureLevel: 1}
+      responses:
+        "200":
+          description: The cluster has this level
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  changed: {type: boolean}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/unregister-broker:
     post:

@@ -117,7 +117,7 @@ class ManagementServerTest {
         "evil.proxy.example,403"
     })
     void hostMustBeAnAddressOrAKnownName(String host, int expected) throws IOException {
-        for (String path : List.of("/metrics", "/cluster/members", "/bootstrap/status", "/ready/../metrics")) {
+        for (String path : List.of("/metrics", "/cluster/members", "/bootstrap/v1/status", "/ready/../metrics")) {
             assertThat(status(PORT, get(path, host))).as(path).isEqualTo(expected);
         }
         assertThat(status(PORT, get("/ready", host))).isEqualTo(200);

@@ -1,5 +1,10 @@
 package io.millrace.client.internal.admin;
 
+import io.millrace.client.admin.FeatureDescription;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;
@@ -270,6 +275,18 @@ public final class DefaultAdmin implements Admin {
     }
 
     @Override
+public FeatureDescription describeFeatures() {
+DescribeFeaturesResponse response = Futures.await(caller.read(AdminServiceGrpc.getDescribeFeaturesMethod(), DescribeFeaturesRequest.getDefaultInstance()));
+return new FeatureDescription(response.getFeatureLevel(), response.getBrokersList().stream().map(broker -> new FeatureDescription.SupportedLevels(broker.getBrokerId(), broker.getLevelMin(), broker.getLevelMax())).toList());
+}
+
+@Override
+public boolean upgradeFeatures(int level) {
+UpgradeFeaturesRequest request = UpgradeFeaturesRequest.newBuilder().setFeatureLevel(level).build();
+return Futures.await(sendChange(AdminServiceGrpc.getUpgradeFeaturesMethod(), request, true)).getChanged();
+}
+
+@Override
     public QuorumDescription listVoters() {
         return AdminResponses.quorum(Futures.await(
                 caller.read(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance())));

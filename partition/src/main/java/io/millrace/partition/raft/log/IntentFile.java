@@ -14,7 +14,7 @@ import java.util.zip.CRC32C;
  * the operation has not started.
  */
 final class IntentFile {
-    private static final int MAGIC = 0x4D4C_494E; // MLIN
+    private static final int MAGIC = 0x4D4C_4901; // MLI, version 1
 
     private IntentFile() {}
 
@@ -48,8 +48,11 @@ final class IntentFile {
                 return Optional.empty();
             }
             bytes.flip();
-            if (bytes.getInt(0) != MAGIC || bytes.getInt(bytes.capacity() - Integer.BYTES) != crcOf(bytes)) {
+            if (bytes.getInt(bytes.capacity() - Integer.BYTES) != crcOf(bytes)) {
                 return Optional.empty();
+            }
+            if (bytes.getInt(0) != MAGIC) {
+                throw new IOException(name + " has an unsupported format version; use the release that wrote it");
             }
             file.write(bytes.duplicate(), 0);
             file.flush();

@@ -35,6 +35,16 @@ class SegmentedLogTest {
     private final SimulatedStorage storage = new SimulatedStorage();
 
     @Test
+void intentOfAnotherVersionIsNotMistakenForATornOne(@TempDir Path directory) throws IOException {
+ByteBuffer intent = ByteBuffer.allocate(8).putInt(0x4D4C_4902);
+CRC32C crc = new CRC32C();
+crc.update(intent.array(), 0, 4);
+Files.write(directory.resolve("intent"), intent.putInt((int) crc.getValue()).array());
+
+assertThatThrownBy(() -> IntentFile.read(FileStorage.in(directory), "intent", 0)).hasMessageContaining("unsupported format version");
+}
+
+@Test
     void newLogIsEmptyBeforeAndAfterReopening() throws IOException {
         try (SegmentedLog log = open(storage)) {
             assertThat(log.start()).isEqualTo(LogPosition.ZERO);

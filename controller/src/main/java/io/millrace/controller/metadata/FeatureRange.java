@@ -1,0 +1,35 @@
+package io.millrace.controller.metadata;
+
+import java.util.Optional;
+
+/**
+ * The feature levels that a broker supports, with inclusive bounds. A level stands for a set of on-disk and
+ * inter-broker formats (decision record 057; compare KIP-584).
+ */
+public record FeatureRange(int min, int max) {
+    /** The level before the first metadata entry. Replay depends on it, so it must never change. */
+    public static final int INITIAL_LEVEL = 1;
+
+    /** The levels that this build supports. */
+    public static final FeatureRange SUPPORTED = new FeatureRange(1, 1);
+
+    public boolean contains(int level) {
+        return min <= level && level <= max;
+    }
+
+    /** Returns why a broker with this range must not run in a cluster at this level, or empty if it may. */
+    public Optional<String> conflictWith(int level) {
+        if (contains(level)) {
+            return Optional.empty();
+        }
+        String remedy = level > max
+                ? "install a newer release, because the level cannot be lowered"
+                : "first run an older release, and raise the level with 'millrace cluster features upgrade'";
+        return Optional.of("the cluster has feature level " + level + ", but this broker supports " + this + "; " + remedy);
+    }
+
+    @Override
+    public String toString() {
+        return min == max ? "only level " + min : "levels " + min + " to " + max;
+    }
+}
