@@ -18,6 +18,7 @@ import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
+import io.millrace.partition.raft.log.RecentFsyncs;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
@@ -138,6 +139,11 @@ class MetadataReplicaTest {
         long append(long term, EntryType type, Payload payload) {
             entries.add(new Entry(entries.size() + 1, term, type, payload));
             return entries.size();
+        }
+
+        @Override
+        public RecentFsyncs recentFsyncs() {
+            return new RecentFsyncs();
         }
 
         @Override
