@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.controller.metadata.FeatureRange;
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -31,6 +30,7 @@ import io.millrace.broker.replicas.LeaderEvacuator;
 import io.millrace.broker.storage.KnownMembers;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.hosting.BrokerRole;
@@ -259,9 +259,12 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onMetadataChanged(MetadataChanged message) {
         MetadataView.State state = message.state();
-int level = state.metadata().featureLevel();
-// Checked first, because entries of an unsupported level can be the cause of a failure.
-if (level > FeatureRange.SUPPORTED.max()) { return shutDown(new Broker.Misconfiguration(FeatureRange.SUPPORTED.conflictWith(level).orElseThrow())); }
+        int level = state.metadata().featureLevel();
+        // Checked first, because entries of an unsupported level can be the cause of a failure.
+        if (level > FeatureRange.SUPPORTED.max()) {
+            return shutDown(new Broker.Misconfiguration(
+                    FeatureRange.SUPPORTED.conflictWith(level).orElseThrow()));
+        }
         if (state.failure().isPresent()) {
             String problem = state.failure().get();
             return OutOfSpace.matchesMessage(problem)
@@ -271,7 +274,11 @@ if (level > FeatureRange.SUPPORTED.max()) { return shutDown(new Broker.Misconfig
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
         if (state.caughtUp()) {
-try { resources.dataDirectory().raiseFeatureLevel(level); } catch (StartupException e) { return refuseToRun(String.valueOf(e.getMessage())); }
+            try {
+                resources.dataDirectory().raiseFeatureLevel(level);
+            } catch (StartupException e) {
+                return refuseToRun(String.valueOf(e.getMessage()));
+            }
             // Without the initial users, the broker would reject their passwords as wrong.
             if (!initialUsers.isPending(metadata)) {
                 readiness.markMet(Readiness.Condition.METADATA);

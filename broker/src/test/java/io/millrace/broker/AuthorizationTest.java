@@ -115,7 +115,7 @@ class AuthorizationTest {
             entry("UndrainBroker", "{'brokerId':1}"),
             entry("UnregisterBroker", "{'brokerId':9}"),
             entry("UpgradeFeatures", "{'featureLevel':1}"),
-entry("AddVoter", "{'brokerId':1}"),
+            entry("AddVoter", "{'brokerId':1}"),
             entry("RemoveVoter", "{'brokerId':9}"),
             entry("AlterBrokerConfig", "{'settings':{'capacity-percent':'100'}}"),
             entry("POST /api/v1/loggers", "{'logger':'ROOT','level':'INFO'}"),

@@ -97,11 +97,11 @@ class ContextTest {
     }
 
     @Test
-void addressBeforeASubcommandIsNotIgnored() {
-assertThat(run(2, "cluster -b a:1 features upgrade")).contains("options must follow");
-}
+    void addressBeforeASubcommandIsNotIgnored() {
+        assertThat(run(2, "cluster -b a:1 features upgrade")).contains("options must follow");
+    }
 
-@Test
+    @Test
     void locationComesOnlyFromTheEnvironment() {
         environment.clear();
         assertThat(run(1, "context add dev -b a:1")).contains("set $XDG_CONFIG_HOME or $HOME");

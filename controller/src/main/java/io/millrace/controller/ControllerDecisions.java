@@ -118,7 +118,9 @@ final class ControllerDecisions {
             QuorumPlanner planner = quorumPlanner(metadata, live);
             return set.voter() ? planner.add(set.brokerId()) : planner.remove(set.brokerId());
         }
-if (request instanceof ControllerCommand.UpgradeFeatures upgrade) { return new Submit(new MetadataCommand.UpgradeFeatures(metadata.controllerEpoch(), upgrade.level())); }
+        if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
+            return new Submit(new MetadataCommand.UpgradeFeatures(metadata.controllerEpoch(), upgrade.level()));
+        }
         if (request instanceof ControllerCommand.ChangeSecurity security) {
             // Always proposed: a deposed controller with stale metadata must not confirm that a right is revoked.
             return new Submit(
@@ -285,7 +287,8 @@ if (request instanceof ControllerCommand.UpgradeFeatures upgrade) { return new S
     private static ControllerResult registerBroker(
             ControllerCommand.RegisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
         BrokerRegistration broker = request.broker();
-        Optional<String> problem = broker.problem().or(() -> broker.featureLevels().conflictWith(metadata.featureLevel()));
+        Optional<String> problem =
+                broker.problem().or(() -> broker.featureLevels().conflictWith(metadata.featureLevel()));
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidRequest(problem.get()));
         }

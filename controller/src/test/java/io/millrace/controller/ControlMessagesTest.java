@@ -111,7 +111,7 @@ class ControlMessagesTest {
                 new ControllerCommand.SetBrokerState(2, BrokerState.DRAINING, false, 5_000, REPLY_TO),
                 new ControllerCommand.UnregisterBroker(2, 5_000, REPLY_TO),
                 new ControllerCommand.UpgradeFeatures(2, 5_000, REPLY_TO),
-new ControllerCommand.SetVoter(2, true, 5_000, REPLY_TO),
+                new ControllerCommand.SetVoter(2, true, 5_000, REPLY_TO),
                 new ControllerCommand.AlterBrokerSettings(
                         OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, REPLY_TO),
                 new ControllerCommand.AlterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, REPLY_TO),

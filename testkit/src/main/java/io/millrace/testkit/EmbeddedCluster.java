@@ -334,13 +334,15 @@ public final class EmbeddedCluster implements AutoCloseable {
     }
 
     /** Returns a single broker that {@link #startBroker} has yet to start, and whose data directory does not exist. */
-static EmbeddedCluster stopped(Map<String, String> overrides) {
-EmbeddedCluster cluster = new EmbeddedCluster(temporaryDirectory());
-cluster.configure(1, overrides);
-return cluster;
-}
+    static EmbeddedCluster stopped(Map<String, String> overrides) {
+        EmbeddedCluster cluster = new EmbeddedCluster(temporaryDirectory());
+        cluster.configure(1, overrides);
+        return cluster;
+    }
 
-Path dataDirectory(int brokerId) { return settingsOf(brokerId).dataDir(); }
+    Path dataDirectory(int brokerId) {
+        return settingsOf(brokerId).dataDir();
+    }
 
     private void createSecurityFiles(int brokers) {
         Map<Integer, List<String>> hosts =

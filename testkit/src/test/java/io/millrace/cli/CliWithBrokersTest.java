@@ -1,8 +1,8 @@
 package io.millrace.cli;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -67,13 +67,14 @@ class CliWithBrokersTest {
         cluster.close();
     }
 
-@Test
-void featureLevelIsShownAndCannotExceedWhatBrokersSupport() throws Exception {
-assertThat(cli("cluster features").out()).startsWith("feature level 1\n");
-assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
-assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 1\n");
-assertThatThrownBy(() -> client.admin().upgradeFeatures(2)).hasMessageContaining("broker 1 supports only level 1");
-}
+    @Test
+    void featureLevelIsShownAndCannotExceedWhatBrokersSupport() throws Exception {
+        assertThat(cli("cluster features").out()).startsWith("feature level 1\n");
+        assertThat(cliJson("cluster features --json")).isEqualTo(JSON.readTree(get(1, "/api/v1/features")));
+        assertThat(cli("cluster features upgrade").out()).isEqualTo("the feature level is already 1\n");
+        assertThatThrownBy(() -> client.admin().upgradeFeatures(2))
+                .hasMessageContaining("broker 1 supports only level 1");
+    }
 
     @Test
     void brokersReportTheSameVersionAsTheCli() throws Exception {
@@ -276,7 +277,7 @@ assertThatThrownBy(() -> client.admin().upgradeFeatures(2)).hasMessageContaining
                 "cluster",
                 "cluster status",
                 "cluster features",
-"cluster voters list",
+                "cluster voters list",
                 "context list",
                 "whoami",
                 "quota list",

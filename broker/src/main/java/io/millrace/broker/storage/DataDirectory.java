@@ -1,6 +1,5 @@
 package io.millrace.broker.storage;
 
-import io.millrace.controller.metadata.FeatureRange;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -8,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
+import io.millrace.controller.metadata.FeatureRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -261,9 +261,11 @@ public final class DataDirectory implements AutoCloseable {
         DirectoryMetadata metadata;
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
-int level = json.path("featureLevel").asInt();
-Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
-if (level != 0 && conflict.isPresent()) { throw new StartupException("cannot use " + directory + ": " + conflict.get()); }
+            int level = json.path("featureLevel").asInt();
+            Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
+            if (level != 0 && conflict.isPresent()) {
+                throw new StartupException("cannot use " + directory + ": " + conflict.get());
+            }
             JsonNode version = json.path("formatVersion");
             if (version.isInt() && version.intValue() != DirectoryMetadata.FORMAT_VERSION) {
                 throw new StartupException(directory + " has format version " + version

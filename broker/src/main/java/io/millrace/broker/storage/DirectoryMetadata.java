@@ -28,7 +28,8 @@ record DirectoryMetadata(
         @JsonProperty(value = "configuredVoters", required = true) Set<Integer> configuredVoters,
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt,
-        @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured, @JsonProperty("featureLevel") int featureLevel) {
+        @JsonProperty("secured") @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean secured,
+        @JsonProperty("featureLevel") int featureLevel) {
     static final int FORMAT_VERSION = 6;
 
     DirectoryMetadata {
@@ -44,28 +45,72 @@ record DirectoryMetadata(
                 configuredVoters,
                 null,
                 null,
-                false, 0);
+                false,
+                0);
     }
 
     DirectoryMetadata withConfiguredVoters(Set<Integer> voters) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, voters, cluster, registeredAt, secured, featureLevel);
+                formatVersion,
+                brokerId,
+                directoryId,
+                clusterName,
+                voters,
+                cluster,
+                registeredAt,
+                secured,
+                featureLevel);
     }
 
     DirectoryMetadata withCluster(ClusterRecord record) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, record, registeredAt, secured, featureLevel);
+                formatVersion,
+                brokerId,
+                directoryId,
+                clusterName,
+                configuredVoters,
+                record,
+                registeredAt,
+                secured,
+                featureLevel);
     }
 
     DirectoryMetadata registered(long index) {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index, secured, featureLevel);
+                formatVersion,
+                brokerId,
+                directoryId,
+                clusterName,
+                configuredVoters,
+                cluster,
+                index,
+                secured,
+                featureLevel);
     }
 
     DirectoryMetadata asSecured() {
         return new DirectoryMetadata(
-                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, registeredAt, true, featureLevel);
+                formatVersion,
+                brokerId,
+                directoryId,
+                clusterName,
+                configuredVoters,
+                cluster,
+                registeredAt,
+                true,
+                featureLevel);
     }
 
-DirectoryMetadata withFeatureLevel(int level) { return new DirectoryMetadata(formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, registeredAt, secured, level); }
+    DirectoryMetadata withFeatureLevel(int level) {
+        return new DirectoryMetadata(
+                formatVersion,
+                brokerId,
+                directoryId,
+                clusterName,
+                configuredVoters,
+                cluster,
+                registeredAt,
+                secured,
+                level);
+    }
 }

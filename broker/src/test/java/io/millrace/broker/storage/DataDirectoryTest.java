@@ -7,6 +7,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.config.SettingsLoader;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -64,18 +65,20 @@ class DataDirectoryTest {
     }
 
     @Test
-void unsupportedFeatureLevelIsRefused() {
-int level = FeatureRange.SUPPORTED.max() + 1;
-try (DataDirectory directory = open(root, 1, "c")) {
-directory.raiseFeatureLevel(level);
-directory.raiseFeatureLevel(1);
-directory.bind(CLUSTER);
-}
+    void unsupportedFeatureLevelIsRefused() {
+        int level = FeatureRange.SUPPORTED.max() + 1;
+        try (DataDirectory directory = open(root, 1, "c")) {
+            directory.raiseFeatureLevel(level);
+            directory.raiseFeatureLevel(1);
+            directory.bind(CLUSTER);
+        }
 
-assertThatThrownBy(() -> open(root, 1, "c")).isInstanceOf(StartupException.class).hasMessageContainingAll("feature level " + level, "install a newer release");
-}
+        assertThatThrownBy(() -> open(root, 1, "c"))
+                .isInstanceOf(StartupException.class)
+                .hasMessageContainingAll("feature level " + level, "install a newer release");
+    }
 
-@Test
+    @Test
     void votersThatConflictWithClusterAreRefused() {
         DataDirectory.open(settings(root, 1, "c", "1")).close();
         try (DataDirectory directory = DataDirectory.open(settings(root, 1, "c", "9"))) { // not bound yet
@@ -173,7 +176,9 @@ assertThatThrownBy(() -> open(root, 1, "c")).isInstanceOf(StartupException.class
                 .hasMessageContaining("damaged");
         assertThat(Files.readString(metadataFile)).hasSize(good.length() / 2);
 
-        Files.writeString(metadataFile, good.replace("\"formatVersion\" : " + DirectoryMetadata.FORMAT_VERSION, "\"formatVersion\" : 2"));
+        Files.writeString(
+                metadataFile,
+                good.replace("\"formatVersion\" : " + DirectoryMetadata.FORMAT_VERSION, "\"formatVersion\" : 2"));
         assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(StartupException.class)
                 .hasMessageContaining("format version 2");

@@ -33,7 +33,8 @@ public final class ClusterCommand extends ClientCommand {
     public static CommandLine commandLine(Console console) {
         return new CommandLine(new ClusterCommand(console))
                 .addSubcommand(new ClusterStatusCommand(console))
-                .addSubcommand(VoterCommands.commandLine(console)).addSubcommand(FeaturesCommand.commandLine(console))
+                .addSubcommand(VoterCommands.commandLine(console))
+                .addSubcommand(FeaturesCommand.commandLine(console))
                 .addSubcommand(new RebalanceLeaders(console))
                 .addSubcommand(new RebalanceReplicas(console));
     }

@@ -1,78 +1,83 @@
 package io.millrace.cli.admin;
 
-import io.millrace.client.admin.FeatureDescription;
 import com.fasterxml.jackson.core.JsonGenerator;
-import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
-import io.millrace.cli.support.ExitStatus;
 import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.admin.QuorumDescription;
-import io.millrace.client.admin.QuorumDescription.Member;
-import io.millrace.client.admin.QuorumDescription.Role;
+import io.millrace.client.admin.FeatureDescription;
 import java.io.IOException;
-import java.util.List;
-import java.util.Locale;
-import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
-import org.jspecify.annotations.Nullable;
 
 /** The {@code millrace cluster features} command and its subcommand. */
-@Command(name = "features", mixinStandardHelpOptions = true, description = "Show the cluster's feature level and the levels that each broker supports.")
+@Command(
+        name = "features",
+        mixinStandardHelpOptions = true,
+        description = "Show the cluster's feature level and the levels that each broker supports.")
 final class FeaturesCommand extends ClientCommand {
-@Option(names = "--json", description = "Print JSON instead of a table.")
-private boolean json;
+    @Option(names = "--json", description = "Print JSON instead of a table.")
+    private boolean json;
 
-private FeaturesCommand(Console console) { super(console); }
+    private FeaturesCommand(Console console) {
+        super(console);
+    }
 
-static CommandLine commandLine(Console console) { return new CommandLine(new FeaturesCommand(console)).addSubcommand(new Upgrade(console)); }
+    static CommandLine commandLine(Console console) {
+        return new CommandLine(new FeaturesCommand(console)).addSubcommand(new Upgrade(console));
+    }
 
-@Override
-protected void run(MillraceClient client) {
-FeatureDescription features = client.admin().describeFeatures();
-console.print(json ? Json.line(out -> write(out, features)) : table(features));
-}
+    @Override
+    protected void run(MillraceClient client) {
+        FeatureDescription features = client.admin().describeFeatures();
+        console.print(json ? Json.line(out -> write(out, features)) : table(features));
+    }
 
-private static String table(FeatureDescription features) {
-Table table = new Table("BROKER", "MIN", "MAX");
-features.brokers().forEach(broker -> table.row(broker.brokerId(), broker.min(), broker.max()));
-return "feature level " + features.level() + "\n" + table;
-}
+    private static String table(FeatureDescription features) {
+        Table table = new Table("BROKER", "MIN", "MAX");
+        features.brokers().forEach(broker -> table.row(broker.brokerId(), broker.min(), broker.max()));
+        return "feature level " + features.level() + "\n" + table;
+    }
 
-private static void write(JsonGenerator out, FeatureDescription features) throws IOException {
-out.writeStartObject();
-out.writeNumberField("featureLevel", features.level());
-out.writeArrayFieldStart("brokers");
-for (FeatureDescription.SupportedLevels broker : features.brokers()) {
-out.writeStartObject();
-out.writeNumberField("brokerId", broker.brokerId());
-out.writeNumberField("levelMin", broker.min());
-out.writeNumberField("levelMax", broker.max());
-out.writeEndObject();
-}
-out.writeEndArray();
-out.writeEndObject();
-}
+    private static void write(JsonGenerator out, FeatureDescription features) throws IOException {
+        out.writeStartObject();
+        out.writeNumberField("featureLevel", features.level());
+        out.writeArrayFieldStart("brokers");
+        for (FeatureDescription.SupportedLevels broker : features.brokers()) {
+            out.writeStartObject();
+            out.writeNumberField("brokerId", broker.brokerId());
+            out.writeNumberField("levelMin", broker.min());
+            out.writeNumberField("levelMax", broker.max());
+            out.writeEndObject();
+        }
+        out.writeEndArray();
+        out.writeEndObject();
+    }
 
-@Command(name = "upgrade", mixinStandardHelpOptions = true, description = "Raise the feature level. This cannot be undone, and prevents a rollback to older releases.")
-static final class Upgrade extends ClientCommand {
-@Option(names = "--level", paramLabel = "N", description = "The new level. Default: the highest that all registered brokers support.")
-private @Nullable Integer level;
+    @Command(
+            name = "upgrade",
+            mixinStandardHelpOptions = true,
+            description = "Raise the feature level. This cannot be undone, and prevents a rollback to older releases.")
+    static final class Upgrade extends ClientCommand {
+        @Option(
+                names = "--level",
+                paramLabel = "N",
+                description = "The new level. Default: the highest that all registered brokers support.")
+        private @Nullable Integer level;
 
-Upgrade(Console console) { super(console); }
+        Upgrade(Console console) {
+            super(console);
+        }
 
-@Override
-protected void run(MillraceClient client) {
-int target = level != null ? level : client.admin().describeFeatures().commonLevelMax();
-boolean changed = client.admin().upgradeFeatures(target);
-console.print("the feature level is " + (changed ? "now " : "already ") + target + "\n");
-}
-}
+        @Override
+        protected void run(MillraceClient client) {
+            int target =
+                    level != null ? level : client.admin().describeFeatures().commonLevelMax();
+            boolean changed = client.admin().upgradeFeatures(target);
+            console.print("the feature level is " + (changed ? "now " : "already ") + target + "\n");
+        }
+    }
 }

@@ -35,13 +35,14 @@ public abstract class ClientCommand implements Runnable {
     }
 
     /** In {@code cluster -b HOST features upgrade}, the option would be ignored and another cluster changed. */
-private void rejectOptionsOfParents() {
-for (CommandSpec parent = spec.parent(); parent != null; parent = parent.parent()) {
-if (parent.userObject() instanceof ClientCommand && !parent.commandLine().getParseResult().matchedOptions().isEmpty()) {
-throw usageError("options must follow the whole command '" + spec.qualifiedName() + "'");
-}
-}
-}
+    private void rejectOptionsOfParents() {
+        for (CommandSpec parent = spec.parent(); parent != null; parent = parent.parent()) {
+            if (parent.userObject() instanceof ClientCommand
+                    && !parent.commandLine().getParseResult().matchedOptions().isEmpty()) {
+                throw usageError("options must follow the whole command '" + spec.qualifiedName() + "'");
+            }
+        }
+    }
 
     /**
      * Validates the arguments.

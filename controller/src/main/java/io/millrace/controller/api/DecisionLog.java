@@ -93,7 +93,9 @@ public final class DecisionLog {
         if (request instanceof ControllerCommand.SetVoter set) {
             return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
         }
-if (request instanceof ControllerCommand.UpgradeFeatures upgrade) { return "upgrade to feature level " + upgrade.level(); }
+        if (request instanceof ControllerCommand.UpgradeFeatures upgrade) {
+            return "upgrade to feature level " + upgrade.level();
+        }
         if (request instanceof ControllerCommand.ChangeSecurity security) {
             return security.change().describe();
         }

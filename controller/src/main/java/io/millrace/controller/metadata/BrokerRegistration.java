@@ -16,11 +16,18 @@ import java.util.Optional;
  * @param featureLevels the levels that the broker supported when it last started
  */
 public record BrokerRegistration(
-        int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity, FeatureRange featureLevels) {
+        int brokerId,
+        String directoryId,
+        Endpoint client,
+        Endpoint http,
+        Optional<String> rack,
+        double capacity,
+        FeatureRange featureLevels) {
     public static final double DEFAULT_CAPACITY = 1;
 
     /** Creates a registration with the feature levels of this build. */
-    public BrokerRegistration(int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity) {
+    public BrokerRegistration(
+            int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity) {
         this(brokerId, directoryId, client, http, rack, capacity, FeatureRange.SUPPORTED);
     }
 

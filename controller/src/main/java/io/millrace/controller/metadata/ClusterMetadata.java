@@ -42,7 +42,8 @@ public record ClusterMetadata(
         DynamicSettings brokerSettings,
         boolean rebalancing,
         MetadataQuorum quorum,
-        SecurityMetadata security, int featureLevel,
+        SecurityMetadata security,
+        int featureLevel,
         long appliedIndex) {
 
     /**
@@ -85,7 +86,8 @@ public record ClusterMetadata(
                 DynamicSettings.NONE,
                 false,
                 MetadataQuorum.UNKNOWN,
-                SecurityMetadata.EMPTY, FeatureRange.INITIAL_LEVEL,
+                SecurityMetadata.EMPTY,
+                FeatureRange.INITIAL_LEVEL,
                 appliedIndex);
     }
 
@@ -189,7 +191,9 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.ChangeSecurity change) {
             return SecurityRules.apply(advanced, change);
         }
-if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advanced.upgradeFeatures(upgrade.level()); }
+        if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
+            return advanced.upgradeFeatures(upgrade.level());
+        }
         throw new IllegalStateException("Unhandled command: " + command);
     }
 
@@ -223,7 +227,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 brokerSettings,
                 rebalancing,
                 quorum,
-                security, featureLevel,
+                security,
+                featureLevel,
                 index);
     }
 
@@ -246,7 +251,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                         brokerSettings,
                         rebalancing,
                         quorum,
-                        security, featureLevel,
+                        security,
+                        featureLevel,
                         appliedIndex),
                 new MetadataResult.Claimed(epoch, id));
     }
@@ -258,7 +264,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
         if (theirs.isPresent() && !theirs.get().equals(ours)) {
             return reject(new MetadataResult.WrongCluster(ours, theirs.get()));
         }
-        Optional<String> problem = broker.problem().or(() -> broker.featureLevels().conflictWith(featureLevel));
+        Optional<String> problem =
+                broker.problem().or(() -> broker.featureLevels().conflictWith(featureLevel));
         if (problem.isPresent()) {
             return reject(new MetadataResult.Invalid(problem.get()));
         }
@@ -432,7 +439,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 brokerSettings,
                 command.rebalancing(),
                 quorum,
-                security, featureLevel,
+                security,
+                featureLevel,
                 appliedIndex);
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
     }
@@ -443,9 +451,22 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
         }
         Optional<String> problem = validateFeatureLevel(level);
         if (problem.isPresent()) {
-            return reject(new MetadataResult.Invalid("cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get()));
+            return reject(new MetadataResult.Invalid(
+                    "cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get()));
         }
-        ClusterMetadata after = new ClusterMetadata(clusterId, controllerEpoch, controllerId, brokers, draining, topics, brokerSettings, rebalancing, quorum, security, level, appliedIndex);
+        ClusterMetadata after = new ClusterMetadata(
+                clusterId,
+                controllerEpoch,
+                controllerId,
+                brokers,
+                draining,
+                topics,
+                brokerSettings,
+                rebalancing,
+                quorum,
+                security,
+                level,
+                appliedIndex);
         return new Applied(after, new MetadataResult.Changed(brokers.size()));
     }
 
@@ -459,7 +480,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 return Optional.of("metadata voter " + id + " has never registered; start or remove it first");
             }
             if (!broker.featureLevels().contains(level)) {
-                return Optional.of("broker " + id + " supports " + broker.featureLevels() + "; upgrade or unregister it first");
+                return Optional.of(
+                        "broker " + id + " supports " + broker.featureLevels() + "; upgrade or unregister it first");
             }
         }
         return Optional.empty();
@@ -533,7 +555,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 brokerSettings,
                 rebalancing,
                 quorum,
-                security, featureLevel,
+                security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -549,7 +572,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 brokerSettings,
                 rebalancing,
                 quorum,
-                security, featureLevel,
+                security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -564,7 +588,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 after,
                 rebalancing,
                 quorum,
-                security, featureLevel,
+                security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -579,7 +604,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 brokerSettings,
                 rebalancing,
                 after,
-                security, featureLevel,
+                security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -595,7 +621,8 @@ if (command instanceof MetadataCommand.UpgradeFeatures upgrade) { return advance
                 brokerSettings,
                 rebalancing,
                 quorum,
-                after, featureLevel,
+                after,
+                featureLevel,
                 appliedIndex);
     }
 

@@ -25,7 +25,8 @@ public record FeatureRange(int min, int max) {
         String remedy = level > max
                 ? "install a newer release, because the level cannot be lowered"
                 : "first run an older release, and raise the level with 'millrace cluster features upgrade'";
-        return Optional.of("the cluster has feature level " + level + ", but this broker supports " + this + "; " + remedy);
+        return Optional.of(
+                "the cluster has feature level " + level + ", but this broker supports " + this + "; " + remedy);
     }
 
     @Override

@@ -13,7 +13,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.security.Principal;
 import java.io.IOException;
@@ -53,7 +52,7 @@ public final class MetadataCodec {
             Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
             Map.entry("upgrade-features", MetadataCommand.UpgradeFeatures.class),
-Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
+            Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
 
     private static final Map<Class<? extends MetadataCommand>, String> NAMES =
             TYPES.entrySet().stream().collect(Collectors.toUnmodifiableMap(Map.Entry::getValue, Map.Entry::getKey));

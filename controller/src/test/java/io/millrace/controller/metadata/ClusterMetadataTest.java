@@ -94,7 +94,7 @@ class ClusterMetadataTest {
                         new MetadataCommand.ChangeSecurity(
                                 1, new UUID(0, 1), SecuritySamples.changes().get(0)),
                         new MetadataCommand.UpgradeFeatures(1, 1),
-new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
+                        new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
     }
 
     private static MetadataCommand settings(OptionalInt broker, Map<String, String> settings) {

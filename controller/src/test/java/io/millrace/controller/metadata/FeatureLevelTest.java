@@ -1,73 +1,89 @@
 package io.millrace.controller.metadata;
 
-import java.util.Set;
-import java.util.Optional;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.Samples;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class FeatureLevelTest {
-private ClusterMetadata metadata = Samples.cluster(Set.of(1), 1, 2);
+    private ClusterMetadata metadata = Samples.cluster(Set.of(1), 1, 2);
 
-@Test
-void levelRisesOnlyOnRequestAndWhenEveryBrokerSupportsIt() {
-apply(register(1, 1, 3), register(2, 1, 1));
-assertRejected(upgrade(2), "broker 2 supports only level 1");
+    @Test
+    void levelRisesOnlyOnRequestAndWhenEveryBrokerSupportsIt() {
+        apply(register(1, 1, 3), register(2, 1, 1));
+        assertRejected(upgrade(2), "broker 2 supports only level 1");
 
-apply(register(2, 1, 2));
-assertThat(metadata.featureLevel()).isEqualTo(1);
-assertRejected(upgrade(3), "broker 2 supports levels 1 to 2");
+        apply(register(2, 1, 2));
+        assertThat(metadata.featureLevel()).isEqualTo(1);
+        assertRejected(upgrade(3), "broker 2 supports levels 1 to 2");
 
-apply(upgrade(2), upgrade(2), new MetadataCommand.ClaimController(1, 2, "c"));
-assertThat(metadata.featureLevel()).isEqualTo(2);
-}
+        apply(upgrade(2), upgrade(2), new MetadataCommand.ClaimController(1, 2, "c"));
+        assertThat(metadata.featureLevel()).isEqualTo(2);
+    }
 
-@Test
-void rolledBackBrokerBlocksTheUpgradeUntilItIsUnregistered() {
-apply(register(1, 1, 2), register(2, 1, 2), register(2, 1, 1));
-assertRejected(upgrade(2), "broker 2");
+    @Test
+    void rolledBackBrokerBlocksTheUpgradeUntilItIsUnregistered() {
+        apply(register(1, 1, 2), register(2, 1, 2), register(2, 1, 1));
+        assertRejected(upgrade(2), "broker 2");
 
-apply(new MetadataCommand.UnregisterBroker(1, 2), upgrade(2));
-assertThat(metadata.featureLevel()).isEqualTo(2);
-}
+        apply(new MetadataCommand.UnregisterBroker(1, 2), upgrade(2));
+        assertThat(metadata.featureLevel()).isEqualTo(2);
+    }
 
-@Test
-void voterThatNeverRegisteredBlocksTheUpgrade() {
-metadata = Samples.cluster(Set.of(1, 2), 1);
-apply(register(1, 1, 2));
+    @Test
+    void voterThatNeverRegisteredBlocksTheUpgrade() {
+        metadata = Samples.cluster(Set.of(1, 2), 1);
+        apply(register(1, 1, 2));
 
-assertRejected(upgrade(2), "voter 2 has never registered");
-}
+        assertRejected(upgrade(2), "voter 2 has never registered");
+    }
 
-@Test
-void raisedLevelIsPermanentAndExcludesOtherReleases() {
-apply(register(1, 1, 2), register(2, 1, 2), upgrade(2));
+    @Test
+    void raisedLevelIsPermanentAndExcludesOtherReleases() {
+        apply(register(1, 1, 2), register(2, 1, 2), upgrade(2));
 
-assertRejected(upgrade(1), "never lowered");
-assertRejected(register(2, 1, 1), "install a newer release");
-assertRejected(register(3, 3, 4), "first run an older release");
-}
+        assertRejected(upgrade(1), "never lowered");
+        assertRejected(register(2, 1, 1), "install a newer release");
+        assertRejected(register(3, 3, 4), "first run an older release");
+    }
 
-private void apply(MetadataCommand... commands) {
-for (MetadataCommand command : commands) {
-Applied applied = metadata.apply(metadata.appliedIndex() + 1, command);
-assertThat(applied.result()).isNotInstanceOf(MetadataResult.Invalid.class);
-metadata = applied.next();
-}
-}
+    private void apply(MetadataCommand... commands) {
+        for (MetadataCommand command : commands) {
+            Applied applied = metadata.apply(metadata.appliedIndex() + 1, command);
+            assertThat(applied.result()).isNotInstanceOf(MetadataResult.Invalid.class);
+            metadata = applied.next();
+        }
+    }
 
-private void assertRejected(MetadataCommand command, String problem) {
-long index = metadata.appliedIndex() + 1;
-Applied applied = metadata.apply(index, command);
-assertThat(applied.result()).isInstanceOf(MetadataResult.Invalid.class).asString().contains(problem);
-assertThat(applied.next()).isEqualTo(metadata.skip(index));
-}
+    private void assertRejected(MetadataCommand command, String problem) {
+        long index = metadata.appliedIndex() + 1;
+        Applied applied = metadata.apply(index, command);
+        assertThat(applied.result())
+                .isInstanceOf(MetadataResult.Invalid.class)
+                .asString()
+                .contains(problem);
+        assertThat(applied.next()).isEqualTo(metadata.skip(index));
+    }
 
-private static MetadataCommand upgrade(int level) { return new MetadataCommand.UpgradeFeatures(1, level); }
+    private static MetadataCommand upgrade(int level) {
+        return new MetadataCommand.UpgradeFeatures(1, level);
+    }
 
-private static MetadataCommand register(int id, int min, int max) {
-BrokerRegistration base = Samples.broker(id);
-return new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), new BrokerRegistration(id, base.directoryId(), base.client(), base.http(), base.rack(), 1, new FeatureRange(min, max)));
-}
+    private static MetadataCommand register(int id, int min, int max) {
+        BrokerRegistration base = Samples.broker(id);
+        return new MetadataCommand.RegisterBroker(
+                1,
+                Optional.empty(),
+                Optional.empty(),
+                new BrokerRegistration(
+                        id,
+                        base.directoryId(),
+                        base.client(),
+                        base.http(),
+                        base.rack(),
+                        1,
+                        new FeatureRange(min, max)));
+    }
 }

@@ -83,7 +83,8 @@ class MetadataCodecTest {
                     5, OptionalInt.empty(), new TreeMap<>(Map.of("reassignment.max-per-broker", "2"))),
             new MetadataCommand.SetBrokerSettings(5, OptionalInt.of(2), new TreeMap<>()),
             new MetadataCommand.SetRebalancing(5, true),
-            new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))), new MetadataCommand.UpgradeFeatures(5, 2));
+            new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))),
+            new MetadataCommand.UpgradeFeatures(5, 2));
 
     @Test
     void commandFormatMatchesTheGoldenFile() throws IOException {

@@ -1,9 +1,5 @@
 package io.millrace.broker.api.admin;
 
-import io.millrace.protocol.v1.DescribeFeaturesRequest;
-import io.millrace.protocol.v1.DescribeFeaturesResponse;
-import io.millrace.protocol.v1.UpgradeFeaturesRequest;
-import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
@@ -29,6 +25,7 @@ import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
 import io.millrace.protocol.v1.DrainBrokerRequest;
 import io.millrace.protocol.v1.LeaderLoad;
 import io.millrace.protocol.v1.LeaderMove;
@@ -51,6 +48,8 @@ import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UndrainBrokerResponse;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerResponse;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -228,18 +227,26 @@ public final class ClusterAdminApi {
                 ReassignmentConversions.brokers(topics.metadata(), leaders, alive, access.visibleTopics(context)));
     }
 
-public CompletionStage<DescribeFeaturesResponse> describeFeatures(RequestContext context) {
-access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-ClusterMetadata known = topics.metadata();
-DescribeFeaturesResponse.Builder response = DescribeFeaturesResponse.newBuilder().setFeatureLevel(known.featureLevel());
-known.brokers().forEach((id, broker) -> response.addBrokersBuilder().setBrokerId(id).setLevelMin(broker.featureLevels().min()).setLevelMax(broker.featureLevels().max()));
-return CompletableFuture.completedFuture(response.build());
-}
+    public CompletionStage<DescribeFeaturesResponse> describeFeatures(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        ClusterMetadata known = topics.metadata();
+        DescribeFeaturesResponse.Builder response =
+                DescribeFeaturesResponse.newBuilder().setFeatureLevel(known.featureLevel());
+        known.brokers().forEach((id, broker) -> response.addBrokersBuilder()
+                .setBrokerId(id)
+                .setLevelMin(broker.featureLevels().min())
+                .setLevelMax(broker.featureLevels().max()));
+        return CompletableFuture.completedFuture(response.build());
+    }
 
-public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(UpgradeFeaturesRequest request, RequestContext context) {
-int level = request.getFeatureLevel();
-return alterCluster(context, "upgrade-features", Map.of("featureLevel", level), false, () -> controllerClient.upgradeFeatures(level, timeout(context)).thenApply(changed -> UpgradeFeaturesResponse.newBuilder().setChanged(changed).build()));
-}
+    public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(
+            UpgradeFeaturesRequest request, RequestContext context) {
+        int level = request.getFeatureLevel();
+        return alterCluster(context, "upgrade-features", Map.of("featureLevel", level), false, () -> controllerClient
+                .upgradeFeatures(level, timeout(context))
+                .thenApply(changed ->
+                        UpgradeFeaturesResponse.newBuilder().setChanged(changed).build()));
+    }
 
     public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);

@@ -210,8 +210,12 @@ public final class ControllerClient {
 
     /** Raises the feature level. Completes with whether it changed, or fails with an {@link ApiException}. */
     public CompletionStage<Boolean> upgradeFeatures(int level, Duration timeout) {
-        return ask(NO_TOPIC, timeout, (millis, replyTo) -> new ControllerCommand.UpgradeFeatures(level, millis, replyTo))
-                .thenApply(reply -> expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
+        return ask(
+                        NO_TOPIC,
+                        timeout,
+                        (millis, replyTo) -> new ControllerCommand.UpgradeFeatures(level, millis, replyTo))
+                .thenApply(reply ->
+                        expect(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
     }
 
     /**

@@ -1,9 +1,5 @@
 package io.millrace.broker.listener.grpc;
 
-import io.millrace.protocol.v1.DescribeFeaturesRequest;
-import io.millrace.protocol.v1.DescribeFeaturesResponse;
-import io.millrace.protocol.v1.UpgradeFeaturesRequest;
-import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import akka.grpc.javadsl.Metadata;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterAdminApi;
@@ -22,6 +18,8 @@ import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DeleteTopicResponse;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
 import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.DescribeTopicResponse;
 import io.millrace.protocol.v1.DrainBrokerRequest;
@@ -45,6 +43,8 @@ import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UndrainBrokerResponse;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerResponse;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link AdminApi} and {@link ClusterAdminApi}. */
@@ -138,12 +138,17 @@ final class AdminGrpcService implements AdminServicePowerApi {
     }
 
     @Override
-public CompletionStage<DescribeFeaturesResponse> describeFeatures(DescribeFeaturesRequest request, Metadata metadata) { return cluster.describeFeatures(CallContexts.of(metadata)); }
+    public CompletionStage<DescribeFeaturesResponse> describeFeatures(
+            DescribeFeaturesRequest request, Metadata metadata) {
+        return cluster.describeFeatures(CallContexts.of(metadata));
+    }
 
-@Override
-public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(UpgradeFeaturesRequest request, Metadata metadata) { return cluster.upgradeFeatures(request, CallContexts.of(metadata)); }
+    @Override
+    public CompletionStage<UpgradeFeaturesResponse> upgradeFeatures(UpgradeFeaturesRequest request, Metadata metadata) {
+        return cluster.upgradeFeatures(request, CallContexts.of(metadata));
+    }
 
-@Override
+    @Override
     public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, Metadata metadata) {
         return cluster.listVoters(request, CallContexts.of(metadata));
     }

@@ -1,10 +1,6 @@
 package io.millrace.broker.listener.http;
 
 import io.millrace.broker.api.admin.ClusterAdminApi;
-import io.millrace.protocol.v1.DescribeFeaturesRequest;
-import io.millrace.protocol.v1.DescribeFeaturesResponse;
-import io.millrace.protocol.v1.UpgradeFeaturesRequest;
-import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.error.ApiError;
 import java.util.List;
@@ -19,8 +15,9 @@ final class ClusterEndpoints {
                 HttpEndpoint.asyncJson("/api/v1/status", request -> api.status(request.caller())),
                 HttpEndpoint.json("/api/v1/disk", request -> api.disk(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/controller", request -> api.controller(request.caller())),
-                HttpEndpoint.asyncJson("/api/v1/features", request -> admin.describeFeatures(request.caller()).thenApply(ProtoJson::fields)),
-HttpEndpoint.json("/api/v1/voters", request -> api.voters(request.caller())),
+                HttpEndpoint.asyncJson("/api/v1/features", request -> admin.describeFeatures(request.caller())
+                        .thenApply(ProtoJson::fields)),
+                HttpEndpoint.json("/api/v1/voters", request -> api.voters(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/metadata", request -> api.metadataGroup(request.caller())),
                 HttpEndpoint.asyncJson("/api/v1/groups", request -> api.groups(request.caller())),
                 HttpEndpoint.asyncJson(

@@ -1,9 +1,5 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.protocol.v1.DescribeFeaturesRequest;
-import io.millrace.protocol.v1.DescribeFeaturesResponse;
-import io.millrace.protocol.v1.UpgradeFeaturesRequest;
-import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import com.google.protobuf.Message;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.AdminApi;
@@ -49,6 +45,7 @@ import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -116,7 +113,11 @@ final class JsonActions {
         actions.addForCluster("add-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), cluster::addVoter);
         actions.addForCluster(
                 "remove-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), cluster::removeVoter);
-actions.addForCluster("upgrade-features", Operation.ALTER, UpgradeFeaturesRequest.getDefaultInstance(), cluster::upgradeFeatures);
+        actions.addForCluster(
+                "upgrade-features",
+                Operation.ALTER,
+                UpgradeFeaturesRequest.getDefaultInstance(),
+                cluster::upgradeFeatures);
         actions.addForCluster(
                 "alter-broker-config",
                 Operation.ALTER_CONFIGS,

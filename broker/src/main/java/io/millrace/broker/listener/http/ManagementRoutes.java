@@ -48,7 +48,9 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
                         SchedulerEndpoints.endpoints(components.apis().scheduler()),
                         QueueEndpoints.endpoints(
                                 components.apis().queues(), components.apis().traces()),
-                        ClusterEndpoints.endpoints(components.apis().inspection(), components.apis().clusterAdmin()),
+                        ClusterEndpoints.endpoints(
+                                components.apis().inspection(),
+                                components.apis().clusterAdmin()),
                         RouteEndpoints.endpoints(components.apis().routes()),
                         TransactionEndpoints.endpoints(components.apis().transactions()),
                         ProcessEndpoints.endpoints(components.apis()),

@@ -1,6 +1,5 @@
 package io.millrace.broker.observability.metrics;
 
-import io.millrace.controller.metadata.FeatureRange;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -16,6 +15,7 @@ import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.storage.DiskReport;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.metrics.LedPartitions;
@@ -150,9 +150,15 @@ public final class BrokerGauges {
                 "Brokers registered in the cluster.",
                 () -> sources.metadata().current().brokers().size());
         gauge(
-                "millrace.feature.level", "The cluster's feature level according to this broker's metadata.", () -> sources.metadata().current().featureLevel());
-gauge("millrace.feature.level.supported", "The highest feature level that this broker supports.", FeatureRange.SUPPORTED::max);
-gauge("millrace.metadata.voters",
+                "millrace.feature.level",
+                "The cluster's feature level according to this broker's metadata.",
+                () -> sources.metadata().current().featureLevel());
+        gauge(
+                "millrace.feature.level.supported",
+                "The highest feature level that this broker supports.",
+                FeatureRange.SUPPORTED::max);
+        gauge(
+                "millrace.metadata.voters",
                 "Voters of the metadata quorum.",
                 () -> sources.metadata().current().quorum().voters().size());
         gauge("millrace.metadata.voters.up", "Metadata voters that this broker can reach and that can vote.", () -> {

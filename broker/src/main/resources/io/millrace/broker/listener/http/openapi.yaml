@@ -298,12 +298,16 @@ paths:
             application/json:
               schema:
                 type: object
+                additionalProperties: false
+                required: [featureLevel, brokers]
                 properties:
                   featureLevel: {type: integer}
                   brokers:
                     type: array
                     items:
                       type: object
+                      additionalProperties: false
+                      required: [brokerId, levelMin, levelMax]
                       properties:
                         brokerId: {type: integer}
                         levelMin: {type: integer}
@@ -970,6 +974,7 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               required: [featureLevel]
               properties:
                 featureLevel: {type: integer}
@@ -981,6 +986,8 @@ paths:
             application/json:
               schema:
                 type: object
+                additionalProperties: false
+                required: [changed]
                 properties:
                   changed: {type: boolean}
         default: {$ref: "#/components/responses/Error"}

@@ -19,6 +19,7 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -70,6 +71,7 @@ class GroupsTopicCreationTest {
                 false,
                 MetadataQuorum.of(Set.of(1, 2, 3)),
                 SecurityMetadata.EMPTY,
+                FeatureRange.INITIAL_LEVEL,
                 1);
     }
 

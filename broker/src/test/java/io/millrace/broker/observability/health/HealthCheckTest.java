@@ -11,6 +11,7 @@ import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -125,6 +126,7 @@ class HealthCheckTest {
                 false,
                 MetadataQuorum.of(Set.of(1, 2, 3)),
                 SecurityMetadata.EMPTY,
+                FeatureRange.INITIAL_LEVEL,
                 100);
         return HealthCheck.of(new HealthCheck.Observations(
                 1,

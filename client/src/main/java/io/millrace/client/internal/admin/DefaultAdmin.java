@@ -1,16 +1,12 @@
 package io.millrace.client.internal.admin;
 
-import io.millrace.client.admin.FeatureDescription;
-import io.millrace.protocol.v1.DescribeFeaturesRequest;
-import io.millrace.protocol.v1.DescribeFeaturesResponse;
-import io.millrace.protocol.v1.UpgradeFeaturesRequest;
-import io.millrace.protocol.v1.UpgradeFeaturesResponse;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;
 import io.millrace.client.admin.BrokerHealth;
 import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.ClusterDescription;
+import io.millrace.client.admin.FeatureDescription;
 import io.millrace.client.admin.GroupDescription;
 import io.millrace.client.admin.GroupListing;
 import io.millrace.client.admin.LeaderRebalancePlan;
@@ -46,6 +42,8 @@ import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
 import io.millrace.protocol.v1.DescribeGroupRequest;
 import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.DescribeTransactionRequest;
@@ -75,6 +73,7 @@ import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -275,18 +274,26 @@ public final class DefaultAdmin implements Admin {
     }
 
     @Override
-public FeatureDescription describeFeatures() {
-DescribeFeaturesResponse response = Futures.await(caller.read(AdminServiceGrpc.getDescribeFeaturesMethod(), DescribeFeaturesRequest.getDefaultInstance()));
-return new FeatureDescription(response.getFeatureLevel(), response.getBrokersList().stream().map(broker -> new FeatureDescription.SupportedLevels(broker.getBrokerId(), broker.getLevelMin(), broker.getLevelMax())).toList());
-}
+    public FeatureDescription describeFeatures() {
+        DescribeFeaturesResponse response = Futures.await(caller.read(
+                AdminServiceGrpc.getDescribeFeaturesMethod(), DescribeFeaturesRequest.getDefaultInstance()));
+        return new FeatureDescription(
+                response.getFeatureLevel(),
+                response.getBrokersList().stream()
+                        .map(broker -> new FeatureDescription.SupportedLevels(
+                                broker.getBrokerId(), broker.getLevelMin(), broker.getLevelMax()))
+                        .toList());
+    }
 
-@Override
-public boolean upgradeFeatures(int level) {
-UpgradeFeaturesRequest request = UpgradeFeaturesRequest.newBuilder().setFeatureLevel(level).build();
-return Futures.await(sendChange(AdminServiceGrpc.getUpgradeFeaturesMethod(), request, true)).getChanged();
-}
+    @Override
+    public boolean upgradeFeatures(int level) {
+        UpgradeFeaturesRequest request =
+                UpgradeFeaturesRequest.newBuilder().setFeatureLevel(level).build();
+        return Futures.await(sendChange(AdminServiceGrpc.getUpgradeFeaturesMethod(), request, true))
+                .getChanged();
+    }
 
-@Override
+    @Override
     public QuorumDescription listVoters() {
         return AdminResponses.quorum(Futures.await(
                 caller.read(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance())));

@@ -22,12 +22,15 @@ import io.millrace.partition.raft.model.TermStart;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,16 +38,18 @@ class SegmentedLogTest {
     private final SimulatedStorage storage = new SimulatedStorage();
 
     @Test
-void intentOfAnotherVersionIsNotMistakenForATornOne(@TempDir Path directory) throws IOException {
-ByteBuffer intent = ByteBuffer.allocate(8).putInt(0x4D4C_4902);
-CRC32C crc = new CRC32C();
-crc.update(intent.array(), 0, 4);
-Files.write(directory.resolve("intent"), intent.putInt((int) crc.getValue()).array());
+    void intentOfAnotherVersionIsNotMistakenForATornOne(@TempDir Path directory) throws IOException {
+        ByteBuffer intent = ByteBuffer.allocate(8).putInt(0x4D4C_4902);
+        CRC32C crc = new CRC32C();
+        crc.update(intent.array(), 0, 4);
+        Files.write(
+                directory.resolve("intent"), intent.putInt((int) crc.getValue()).array());
 
-assertThatThrownBy(() -> IntentFile.read(FileStorage.in(directory), "intent", 0)).hasMessageContaining("unsupported format version");
-}
+        assertThatThrownBy(() -> IntentFile.read(FileStorage.in(directory), "intent", 0))
+                .hasMessageContaining("unsupported format version");
+    }
 
-@Test
+    @Test
     void newLogIsEmptyBeforeAndAfterReopening() throws IOException {
         try (SegmentedLog log = open(storage)) {
             assertThat(log.start()).isEqualTo(LogPosition.ZERO);
