@@ -9,6 +9,7 @@ import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.StatusCodes;
 import akka.http.javadsl.server.AllDirectives;
+import akka.http.javadsl.server.PathMatchers;
 import akka.http.javadsl.server.Route;
 import akka.http.javadsl.unmarshalling.Unmarshaller;
 import akka.management.javadsl.ManagementRouteProvider;
@@ -40,7 +41,7 @@ public final class BootstrapRoutes extends AllDirectives implements ManagementRo
     @Override
     public Route routes(ManagementRouteProviderSettings settings) {
         return pathPrefix(
-                "bootstrap",
+                PathMatchers.segment("bootstrap").slash("v1"),
                 () -> concat(
                         json("status", BootstrapService.StatusRequest.class, this::status),
                         json("support", BootstrapService.SupportRequest.class, this::support)));

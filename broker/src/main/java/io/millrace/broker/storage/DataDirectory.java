@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
+import io.millrace.controller.metadata.FeatureRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -179,6 +180,17 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
+    /**
+     * Records a higher feature level, so that a release without support for it does not open the logs.
+     *
+     * @throws StartupException if the file cannot be written
+     */
+    public synchronized void raiseFeatureLevel(int level) {
+        if (level > metadata.featureLevel()) {
+            replace(metadata.withFeatureLevel(level));
+        }
+    }
+
     private void replace(DirectoryMetadata next) {
         try {
             write(path, next);
@@ -249,6 +261,11 @@ public final class DataDirectory implements AutoCloseable {
         DirectoryMetadata metadata;
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
+            int level = json.path("featureLevel").asInt();
+            Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
+            if (level != 0 && conflict.isPresent()) {
+                throw new StartupException("cannot use " + directory + ": " + conflict.get());
+            }
             JsonNode version = json.path("formatVersion");
             if (version.isInt() && version.intValue() != DirectoryMetadata.FORMAT_VERSION) {
                 throw new StartupException(directory + " has format version " + version

@@ -34,6 +34,7 @@ public final class ClusterCommand extends ClientCommand {
         return new CommandLine(new ClusterCommand(console))
                 .addSubcommand(new ClusterStatusCommand(console))
                 .addSubcommand(VoterCommands.commandLine(console))
+                .addSubcommand(FeaturesCommand.commandLine(console))
                 .addSubcommand(new RebalanceLeaders(console))
                 .addSubcommand(new RebalanceReplicas(console));
     }

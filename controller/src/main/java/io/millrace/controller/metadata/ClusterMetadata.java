@@ -30,6 +30,7 @@ import java.util.stream.Collectors;
  *     reverted
  * @param quorum the voters of the metadata group
  * @param security the users, ACL rules and quotas
+ * @param featureLevel selects the formats that brokers may write; it never falls, and all registered brokers support it
  */
 public record ClusterMetadata(
         Optional<String> clusterId,
@@ -42,6 +43,7 @@ public record ClusterMetadata(
         boolean rebalancing,
         MetadataQuorum quorum,
         SecurityMetadata security,
+        int featureLevel,
         long appliedIndex) {
 
     /**
@@ -85,6 +87,7 @@ public record ClusterMetadata(
                 false,
                 MetadataQuorum.UNKNOWN,
                 SecurityMetadata.EMPTY,
+                FeatureRange.INITIAL_LEVEL,
                 appliedIndex);
     }
 
@@ -188,6 +191,9 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.ChangeSecurity change) {
             return SecurityRules.apply(advanced, change);
         }
+        if (command instanceof MetadataCommand.UpgradeFeatures upgrade) {
+            return advanced.upgradeFeatures(upgrade.level());
+        }
         throw new IllegalStateException("Unhandled command: " + command);
     }
 
@@ -222,6 +228,7 @@ public record ClusterMetadata(
                 rebalancing,
                 quorum,
                 security,
+                featureLevel,
                 index);
     }
 
@@ -245,6 +252,7 @@ public record ClusterMetadata(
                         rebalancing,
                         quorum,
                         security,
+                        featureLevel,
                         appliedIndex),
                 new MetadataResult.Claimed(epoch, id));
     }
@@ -256,7 +264,8 @@ public record ClusterMetadata(
         if (theirs.isPresent() && !theirs.get().equals(ours)) {
             return reject(new MetadataResult.WrongCluster(ours, theirs.get()));
         }
-        Optional<String> problem = broker.problem();
+        Optional<String> problem =
+                broker.problem().or(() -> broker.featureLevels().conflictWith(featureLevel));
         if (problem.isPresent()) {
             return reject(new MetadataResult.Invalid(problem.get()));
         }
@@ -431,8 +440,51 @@ public record ClusterMetadata(
                 command.rebalancing(),
                 quorum,
                 security,
+                featureLevel,
                 appliedIndex);
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
+    }
+
+    private Applied upgradeFeatures(int level) {
+        if (level == featureLevel) {
+            return new Applied(this, new MetadataResult.Changed(0));
+        }
+        Optional<String> problem = validateFeatureLevel(level);
+        if (problem.isPresent()) {
+            return reject(new MetadataResult.Invalid(
+                    "cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get()));
+        }
+        ClusterMetadata after = new ClusterMetadata(
+                clusterId,
+                controllerEpoch,
+                controllerId,
+                brokers,
+                draining,
+                topics,
+                brokerSettings,
+                rebalancing,
+                quorum,
+                security,
+                level,
+                appliedIndex);
+        return new Applied(after, new MetadataResult.Changed(brokers.size()));
+    }
+
+    private Optional<String> validateFeatureLevel(int level) {
+        if (level < featureLevel) {
+            return Optional.of("the level is never lowered");
+        }
+        for (int id : knownBrokers()) {
+            BrokerRegistration broker = brokers.get(id);
+            if (broker == null) {
+                return Optional.of("metadata voter " + id + " has never registered; start or remove it first");
+            }
+            if (!broker.featureLevels().contains(level)) {
+                return Optional.of(
+                        "broker " + id + " supports " + broker.featureLevels() + "; upgrade or unregister it first");
+            }
+        }
+        return Optional.empty();
     }
 
     /** Returns the number of replicas that a broker hosts or is being assigned. */
@@ -504,6 +556,7 @@ public record ClusterMetadata(
                 rebalancing,
                 quorum,
                 security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -520,6 +573,7 @@ public record ClusterMetadata(
                 rebalancing,
                 quorum,
                 security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -535,6 +589,7 @@ public record ClusterMetadata(
                 rebalancing,
                 quorum,
                 security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -550,6 +605,7 @@ public record ClusterMetadata(
                 rebalancing,
                 after,
                 security,
+                featureLevel,
                 appliedIndex);
     }
 
@@ -566,6 +622,7 @@ public record ClusterMetadata(
                 rebalancing,
                 quorum,
                 after,
+                featureLevel,
                 appliedIndex);
     }
 

@@ -13,7 +13,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.security.Principal;
 import java.io.IOException;
@@ -52,6 +51,7 @@ public final class MetadataCodec {
             Map.entry("set-broker-settings", MetadataCommand.SetBrokerSettings.class),
             Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
+            Map.entry("upgrade-features", MetadataCommand.UpgradeFeatures.class),
             Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
 
     private static final Map<Class<? extends MetadataCommand>, String> NAMES =
@@ -118,10 +118,7 @@ public final class MetadataCodec {
     static ClusterMetadata decodeState(Payload payload) {
         try {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-            ObjectNode state = withoutVersion(tree);
-            // Snapshots from before the security metadata existed lack the field.
-            state.putIfAbsent("security", JSON.valueToTree(SecurityMetadata.EMPTY));
-            return JSON.treeToValue(state, ClusterMetadata.class);
+            return JSON.treeToValue(withoutVersion(tree), ClusterMetadata.class);
         } catch (IOException e) {
             throw malformed(e);
         }

@@ -45,6 +45,7 @@ import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -112,6 +113,11 @@ final class JsonActions {
         actions.addForCluster("add-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), cluster::addVoter);
         actions.addForCluster(
                 "remove-voter", Operation.ALTER, ChangeVoterRequest.getDefaultInstance(), cluster::removeVoter);
+        actions.addForCluster(
+                "upgrade-features",
+                Operation.ALTER,
+                UpgradeFeaturesRequest.getDefaultInstance(),
+                cluster::upgradeFeatures);
         actions.addForCluster(
                 "alter-broker-config",
                 Operation.ALTER_CONFIGS,

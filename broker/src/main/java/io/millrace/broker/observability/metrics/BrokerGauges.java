@@ -15,6 +15,7 @@ import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.storage.DiskReport;
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.metrics.LedPartitions;
@@ -148,6 +149,14 @@ public final class BrokerGauges {
                 "millrace.brokers.registered",
                 "Brokers registered in the cluster.",
                 () -> sources.metadata().current().brokers().size());
+        gauge(
+                "millrace.feature.level",
+                "The cluster's feature level according to this broker's metadata.",
+                () -> sources.metadata().current().featureLevel());
+        gauge(
+                "millrace.feature.level.supported",
+                "The highest feature level that this broker supports.",
+                FeatureRange.SUPPORTED::max);
         gauge(
                 "millrace.metadata.voters",
                 "Voters of the metadata quorum.",

@@ -6,6 +6,7 @@ import io.millrace.client.admin.BrokerConfig;
 import io.millrace.client.admin.BrokerHealth;
 import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.ClusterDescription;
+import io.millrace.client.admin.FeatureDescription;
 import io.millrace.client.admin.GroupDescription;
 import io.millrace.client.admin.GroupListing;
 import io.millrace.client.admin.LeaderRebalancePlan;
@@ -41,6 +42,8 @@ import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
+import io.millrace.protocol.v1.DescribeFeaturesRequest;
+import io.millrace.protocol.v1.DescribeFeaturesResponse;
 import io.millrace.protocol.v1.DescribeGroupRequest;
 import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.DescribeTransactionRequest;
@@ -70,6 +73,7 @@ import io.millrace.protocol.v1.TransactionServiceGrpc;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
 import io.millrace.protocol.v1.UnregisterBrokerRequest;
+import io.millrace.protocol.v1.UpgradeFeaturesRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -267,6 +271,26 @@ public final class DefaultAdmin implements Admin {
         UnregisterBrokerRequest request =
                 UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
         Futures.await(sendChange(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
+    }
+
+    @Override
+    public FeatureDescription describeFeatures() {
+        DescribeFeaturesResponse response = Futures.await(caller.read(
+                AdminServiceGrpc.getDescribeFeaturesMethod(), DescribeFeaturesRequest.getDefaultInstance()));
+        return new FeatureDescription(
+                response.getFeatureLevel(),
+                response.getBrokersList().stream()
+                        .map(broker -> new FeatureDescription.SupportedLevels(
+                                broker.getBrokerId(), broker.getLevelMin(), broker.getLevelMax()))
+                        .toList());
+    }
+
+    @Override
+    public boolean upgradeFeatures(int level) {
+        UpgradeFeaturesRequest request =
+                UpgradeFeaturesRequest.newBuilder().setFeatureLevel(level).build();
+        return Futures.await(sendChange(AdminServiceGrpc.getUpgradeFeaturesMethod(), request, true))
+                .getChanged();
     }
 
     @Override

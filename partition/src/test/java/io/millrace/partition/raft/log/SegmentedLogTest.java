@@ -22,17 +22,32 @@ import io.millrace.partition.raft.model.TermStart;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class SegmentedLogTest {
     private final SimulatedStorage storage = new SimulatedStorage();
+
+    @Test
+    void intentOfAnotherVersionIsNotMistakenForATornOne(@TempDir Path directory) throws IOException {
+        ByteBuffer intent = ByteBuffer.allocate(8).putInt(0x4D4C_4902);
+        CRC32C crc = new CRC32C();
+        crc.update(intent.array(), 0, 4);
+        Files.write(
+                directory.resolve("intent"), intent.putInt((int) crc.getValue()).array());
+
+        assertThatThrownBy(() -> IntentFile.read(FileStorage.in(directory), "intent", 0))
+                .hasMessageContaining("unsupported format version");
+    }
 
     @Test
     void newLogIsEmptyBeforeAndAfterReopening() throws IOException {
