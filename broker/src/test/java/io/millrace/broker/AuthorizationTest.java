@@ -17,6 +17,8 @@ import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.security.ScramMechanism;
 import io.millrace.protocol.v1.AclBinding;
 import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.CreateAclsRequest;
@@ -101,6 +103,16 @@ class AuthorizationTest {
             entry("CreateTopic", "{'name':'$T','partitions':1,'replicationFactor':1}"),
             entry("AlterTopic", "{'name':'$T','partitions':2,'settings':{'retention.ms':'3600000'}}"),
             entry("CreateRoute", "{'name':'$G','sourceTopic':'from','targetTopic':'to','filter':'1 * 1 == 1'}"),
+            entry("ImportRoute", "{'name':'$G','sourceTopic':'from','targetTopic':'to','filter':'1 * 1 == 1'}"),
+            entry("ExportShareGroup", "{'group':'$G'}"),
+            entry("ImportShareGroup", "{'group':'$G'}"),
+            entry("ImportScheduledMessages", "{'topic':'$T'}"),
+            entry(
+                    "ImportUser",
+                    "{'name':'$U','credentials':['"
+                            + ScramCredential.decoy(ScramMechanism.SCRAM_SHA_256, "")
+                                    .encode()
+                                    .replace("$", "\\u0024") + "']}"),
             entry("DescribeRoute", "{'name':'$G'}"),
             entry("PauseRoute", "{'name':'$G'}"),
             entry("ResumeRoute", "{'name':'$G'}"),
@@ -225,6 +237,15 @@ class AuthorizationTest {
             return;
         }
         assertThat(unauthenticated).contains("AUTHENTICAT");
+        if (row.requires().equals("a super user")) {
+            grant(allow(ALL, Resource.CLUSTER), allow(ALL, Resource.topic("*")), allow(ALL, Resource.group("*")));
+            assertThat(reason(alice.send(request, json))).isEqualTo(DENIED);
+            assertThat(reason(admin.send(request, json))).isEmpty();
+            assertThat(Files.readString(auditFile))
+                    .contains(row.auditAction().orElseThrow())
+                    .doesNotContain("SCRAM-SHA");
+            return;
+        }
         if (row.requires().equals("a broker certificate")) {
             assertOnlyBrokersMaySend(request);
             return;

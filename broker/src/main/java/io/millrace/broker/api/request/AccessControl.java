@@ -123,6 +123,16 @@ public final class AccessControl {
                 .thenApply(result -> result);
     }
 
+    /** Performs and audits an action that no ACL rule can allow. A denial names the operation ALL on the cluster. */
+    public <T> CompletionStage<T> asSuperUser(
+            RequestContext caller, String action, Map<String, ?> details, Supplier<? extends CompletionStage<T>> work) {
+        caller.session().checkValid();
+        if (!authorizer.isSuperUser(caller.principal())) {
+            throw deny(caller, Operation.ALL, Resource.CLUSTER).asException();
+        }
+        return audited(caller, Resource.CLUSTER, action, details, work);
+    }
+
     private void record(
             RequestContext caller,
             Resource resource,

@@ -17,9 +17,14 @@ import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.CreateRouteRequest;
+import io.millrace.protocol.v1.ImportStateResponse;
 import io.millrace.protocol.v1.ListRoutesResponse;
 import io.millrace.protocol.v1.Route;
+import io.millrace.protocol.v1.RoutePartition;
 import io.millrace.protocol.v1.RouteRequest;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -69,7 +74,35 @@ public final class RouteApi {
                 .thenApply(RouteApi::toProto);
     }
 
+    /** Implements {@code BackupService.ImportRoute}. */
+    public CompletionStage<ImportStateResponse> importRoute(Route route, RequestContext caller) {
+        return access.asSuperUser(caller, "import-route", Map.of("route", route.getName()), () -> {
+            TopicMetadata source = userTopic("source_topic", route.getSourceTopic());
+            List<Long> offsets = new ArrayList<>(Collections.nCopies(source.partitionCount(), 0L));
+            for (RoutePartition start : route.getPartitionsList()) {
+                offsets.set(topics.partition(source, start.getPartition()).partition(), Math.max(0, start.getOffset()));
+            }
+            CreateRouteRequest request = CreateRouteRequest.newBuilder()
+                    .setName(route.getName())
+                    .setSourceTopic(route.getSourceTopic())
+                    .setTargetTopic(route.getTargetTopic())
+                    .setFilter(route.getFilter())
+                    .build();
+            boolean paused = route.getState() == Route.State.PAUSED;
+            return define(request)
+                    .thenCompose(
+                            it -> coordinator.change(new RouteCommand.Create(it, offsets, paused), deadline(caller)))
+                    .thenApply(created -> ImportStateResponse.getDefaultInstance());
+        });
+    }
+
     private CompletionStage<RouteReply.Summary> create(CreateRouteRequest request, long deadline) {
+        return define(request)
+                .thenCompose(route -> coordinator.create(
+                        route, topics.topic(route.source()).partitionCount(), request.getFromBeginning(), deadline));
+    }
+
+    private CompletionStage<RouteDefinition> define(CreateRouteRequest request) {
         Optional<String> problem = TopicName.validationError(request.getName());
         if (problem.isPresent()) {
             throw new ApiError.InvalidRequest("name", problem.get()).asException();
@@ -85,8 +118,7 @@ public final class RouteApi {
                 target.id(),
                 request.getFilter());
         return CompletableFuture.supplyAsync(() -> RecordFilter.compile(route.filter()), executor)
-                .thenCompose(valid ->
-                        coordinator.create(route, source.partitionCount(), request.getFromBeginning(), deadline));
+                .thenApply(valid -> route);
     }
 
     private TopicMetadata userTopic(String field, String name) {

@@ -78,7 +78,7 @@ public final class ScheduleValidator {
                 partition = topics.partition(topic, message.getPartition()).partition();
             }
             long millis = relative ? message.getDelayMillis() : message.getDeliverAtMillis();
-            valid.add(new SchedulerClient.Submission(record, (int) sizeBytes, partition, relative, millis));
+            valid.add(new SchedulerClient.Submission(record, (int) sizeBytes, partition, relative, millis, 0));
         }
         return valid;
     }

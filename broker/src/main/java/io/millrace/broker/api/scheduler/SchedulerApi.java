@@ -25,6 +25,7 @@ import io.millrace.protocol.v1.CancelScheduledMessageRequest;
 import io.millrace.protocol.v1.CommitMessageRequest;
 import io.millrace.protocol.v1.DelayedMessage;
 import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
+import io.millrace.protocol.v1.ImportStateResponse;
 import io.millrace.protocol.v1.ListScheduledMessagesRequest;
 import io.millrace.protocol.v1.ListScheduledMessagesResponse;
 import io.millrace.protocol.v1.PollMessageChecksRequest;
@@ -33,19 +34,29 @@ import io.millrace.protocol.v1.PrepareMessageRequest;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.ScheduleMessagesRequest;
 import io.millrace.protocol.v1.ScheduleMessagesResponse;
+import io.millrace.protocol.v1.ScheduledBackup;
 import io.millrace.protocol.v1.ScheduledMessage;
 import io.millrace.protocol.v1.ScheduledState;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.stream.Collectors;
 
 /** The operations of SchedulerService, which {@code scheduler.proto} documents with their errors. Thread-safe. */
 public final class SchedulerApi {
     private static final int PAGE_SIZE_DEFAULT = 100;
     private static final int PAGE_SIZE_MAX = 1_000;
+
+    /** Long enough to start the producers before five unanswered checks make a half message a dead letter. */
+    private static final int RESTORED_CHECK_INTERVAL_MILLIS = 5 * 60_000;
+
+    /** Leaves enough ids below the limit of 18 digits. */
+    private static final long RESTORED_ID_MAX = 1L << 59;
 
     private final AccessControl access;
     private final RateQuota quota;
@@ -181,6 +192,54 @@ public final class SchedulerApi {
                                 .filter(ScheduledMessage::hasRecord)
                                 .toList())
                         .build());
+    }
+
+    /** Implements {@code BackupService.ImportScheduledMessages}. */
+    public CompletionStage<ImportStateResponse> importScheduledMessages(
+            ScheduledBackup request, RequestContext caller) {
+        Map<String, ?> details = Map.of("topic", request.getTopic(), "messages", request.getMessagesCount());
+        return access.asSuperUser(caller, "import-scheduled", details, () -> {
+            TopicMetadata topic = topics.topic(request.getTopic());
+            ScheduleValidator.checkRange("the number of messages", request.getMessagesCount(), 0, PAGE_SIZE_MAX);
+            CompletionStage<?> done = request.getMessagesCount() == 0
+                    ? schedulers.skipIds(topic, timeouts.timeoutMillis(caller))
+                    : CompletableFuture.completedFuture(request);
+            var byGroup = request.getMessagesList().stream()
+                    .collect(Collectors.groupingBy(it -> isDelivering(it) ? "" : it.getProducerGroup()));
+            for (var part : byGroup.entrySet()) {
+                done = done.thenCompose(previous -> restore(topic, part.getKey(), part.getValue(), caller));
+            }
+            return done.thenApply(stored -> ImportStateResponse.getDefaultInstance());
+        });
+    }
+
+    private static boolean isDelivering(ScheduledMessage message) {
+        return message.getState() == ScheduledState.SCHEDULED_STATE_DELIVERING;
+    }
+
+    /** @param group the producer group that must decide the messages, or empty if they only wait for their time */
+    private CompletionStage<SchedulerReply.Stored> restore(
+            TopicMetadata topic, String group, List<ScheduledMessage> messages, RequestContext caller) {
+        Optional<IndexEntry.Half> half = Optional.empty();
+        if (!group.isEmpty()) {
+            GroupRequestValidator.checkName("producer_group", group);
+            half = Optional.of(new IndexEntry.Half(group, RESTORED_CHECK_INTERVAL_MILLIS, 0));
+        }
+        Map<Long, SchedulerClient.Submission> byId = new TreeMap<>();
+        for (ScheduledMessage message : messages) {
+            long id = ScheduledId.parse("id", message.getId()).number();
+            ScheduleValidator.checkRange("id", id, 1, RESTORED_ID_MAX);
+            var delayed = DelayedMessage.newBuilder()
+                    .setRecord(message.getRecord())
+                    .setPartition(message.getPartition())
+                    .setDeliverAtMillis(message.getDeliverAtMillis());
+            byId.put(
+                    id,
+                    validator.validate(topic, List.of(delayed.build())).get(0).restoredAs(id));
+        }
+        UUID key = ScheduleValidator.requestKey(
+                topic, "import-" + byId.keySet().iterator().next(), messages.get(0));
+        return schedulers.store(topic, key, List.copyOf(byId.values()), half, timeouts.timeoutMillis(caller));
     }
 
     private TopicMetadata authorized(RequestContext caller, Operation operation, String topic) {

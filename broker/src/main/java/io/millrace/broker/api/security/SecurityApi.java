@@ -33,14 +33,18 @@ import io.millrace.protocol.v1.DeleteAclsRequest;
 import io.millrace.protocol.v1.DeleteAclsResponse;
 import io.millrace.protocol.v1.DeleteUserRequest;
 import io.millrace.protocol.v1.DeleteUserResponse;
+import io.millrace.protocol.v1.ExportUsersRequest;
+import io.millrace.protocol.v1.ExportUsersResponse;
 import io.millrace.protocol.v1.GetIdentityRequest;
 import io.millrace.protocol.v1.GetIdentityResponse;
+import io.millrace.protocol.v1.ImportStateResponse;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.ListAclsResponse;
 import io.millrace.protocol.v1.ListQuotasRequest;
 import io.millrace.protocol.v1.ListQuotasResponse;
 import io.millrace.protocol.v1.ListUsersRequest;
 import io.millrace.protocol.v1.ListUsersResponse;
+import io.millrace.protocol.v1.UserBackup;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -60,6 +64,8 @@ import java.util.function.Supplier;
 public final class SecurityApi {
     /** With the longest names, this many rules take less than half of an Artery frame. */
     public static final int ACLS_PER_REQUEST_MAX = 1_000;
+
+    private static final int USERS_PER_PAGE = 1_000;
 
     private final AccessControl access;
     private final Supplier<SecurityMetadata> metadata;
@@ -272,6 +278,35 @@ public final class SecurityApi {
                         principal.equals(Principal.ANY_USER) ? 0 : response.getQuotasCount(),
                         SecurityConversions.listing(principal, quota)));
         return CompletableFuture.completedFuture(response.build());
+    }
+
+    /** Implements {@code BackupService.ExportUsers}. */
+    public CompletionStage<ExportUsersResponse> exportUsers(ExportUsersRequest request, RequestContext context) {
+        return access.asSuperUser(context, "export-users", Map.of(), () -> {
+            requireEnabled();
+            ExportUsersResponse.Builder response = ExportUsersResponse.newBuilder();
+            new TreeMap<>(metadata.get().users())
+                    .tailMap(request.getAfter(), false).values().stream()
+                            .limit(USERS_PER_PAGE)
+                            .forEach(user -> response.addUsersBuilder()
+                                    .setName(user.name())
+                                    .setSuperUser(user.superUser())
+                                    .addAllCredentials(user.credentials().values().stream()
+                                            .map(ScramCredential::encode)
+                                            .toList()));
+            return CompletableFuture.completedFuture(response.build());
+        });
+    }
+
+    /** Implements {@code BackupService.ImportUser}. */
+    public CompletionStage<ImportStateResponse> importUser(UserBackup request, RequestContext context) {
+        Map<String, ?> details = Map.of("user", request.getName(), "superUser", request.getSuperUser());
+        return access.asSuperUser(context, "import-user", details, () -> {
+            requireEnabled();
+            User user = SecurityConversions.user(request);
+            return submit(new SecurityChange.CreateUser(requester(context), user), user.name(), context)
+                    .thenApply(done -> ImportStateResponse.getDefaultInstance());
+        });
     }
 
     private CompletionStage<Void> changeAcls(

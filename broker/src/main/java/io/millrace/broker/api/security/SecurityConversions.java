@@ -8,14 +8,19 @@ import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.security.ScramCredential;
+import io.millrace.protocol.security.ScramMechanism;
 import io.millrace.protocol.v1.AclBinding;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.CheckAclRequest;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.QuotaListing;
+import io.millrace.protocol.v1.UserBackup;
 import io.millrace.protocol.v1.UserListing;
 import java.net.InetSocketAddress;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -143,5 +148,20 @@ final class SecurityConversions {
         } catch (IllegalArgumentException e) {
             throw new ApiError.InvalidRequest(field, String.valueOf(e.getMessage())).asException();
         }
+    }
+
+    static User user(UserBackup backup) {
+        Map<ScramMechanism, ScramCredential> credentials = new LinkedHashMap<>();
+        try {
+            backup.getCredentialsList().stream()
+                    .map(ScramCredential::decode)
+                    .forEach(credential -> credentials.put(credential.mechanism(), credential));
+        } catch (IllegalArgumentException e) {
+            throw new ApiError.InvalidRequest("credentials", String.valueOf(e.getMessage())).asException();
+        }
+        if (credentials.isEmpty()) {
+            throw new ApiError.InvalidRequest("credentials", "must not be empty").asException();
+        }
+        return new User(userName(backup.getName()), backup.getSuperUser(), credentials);
     }
 }

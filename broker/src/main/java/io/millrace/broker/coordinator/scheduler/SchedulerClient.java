@@ -31,7 +31,13 @@ public final class SchedulerClient {
     private static final long LOAD_REFRESH_MILLIS = 1_000;
 
     /** A validated message. See {@link SchedulerCommand.NewMessage}. */
-    public record Submission(StoredRecord record, int sizeBytes, int partition, boolean relative, long millis) {}
+    public record Submission(
+            StoredRecord record, int sizeBytes, int partition, boolean relative, long millis, long restoredId) {
+        /** Returns a copy that keeps its id from a backup. A {@code restoredId} of 0 requests a new id. */
+        public Submission restoredAs(long id) {
+            return new Submission(record, sizeBytes, partition, relative, millis, id);
+        }
+    }
 
     private final CoordinatorClient<SchedulerCommand, SchedulerReply> coordinators;
 
@@ -116,6 +122,7 @@ public final class SchedulerClient {
     private CompletionStage<SchedulerReply> send(
             TopicMetadata index, TopicMetadata topic, SchedulerCommand command, long waitMillis, long deadlineMillis) {
         boolean writes = command instanceof SchedulerCommand.Store
+                || command instanceof SchedulerCommand.SkipIds
                 || command instanceof SchedulerCommand.Cancel
                 || command instanceof SchedulerCommand.Commit;
         CommandKind kind = writes ? CommandKind.IDEMPOTENT_WRITE : CommandKind.READ;
@@ -139,7 +146,12 @@ public final class SchedulerClient {
         List<SchedulerCommand.NewMessage> located = new ArrayList<>();
         for (Submission it : messages) {
             located.add(new SchedulerCommand.NewMessage(
-                    it.partition(), it.relative(), it.millis(), offsets.get(located.size()), it.sizeBytes()));
+                    it.partition(),
+                    it.relative(),
+                    it.millis(),
+                    offsets.get(located.size()),
+                    it.sizeBytes(),
+                    it.restoredId()));
         }
         return located;
     }
@@ -160,5 +172,12 @@ public final class SchedulerClient {
                 .filter(load -> load.getKey() != partition)
                 .mapToLong(Map.Entry::getValue)
                 .sum();
+    }
+
+    /** Sends {@link SchedulerCommand.SkipIds} to the topic's coordinator. */
+    public CompletionStage<?> skipIds(TopicMetadata topic, long timeoutMillis) {
+        long deadlineMillis = gateway.nowMillis() + timeoutMillis;
+        return ensureTopics(timeoutMillis)
+                .thenCompose(index -> send(index, topic, new SchedulerCommand.SkipIds(), 0, deadlineMillis));
     }
 }

@@ -4,6 +4,7 @@ import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.broker.coordinator.runtime.CoordinatorJson;
+import io.millrace.broker.coordinator.share.state.PortableShareState;
 import io.millrace.broker.coordinator.share.state.ShareCommand;
 import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
 import io.millrace.broker.coordinator.share.state.ShareReply;
@@ -85,10 +86,7 @@ public final class ShareCoordinatorClient {
     /** Validates and changes settings. It compiles the filter, so do not call it on an actor or I/O thread. */
     public CompletionStage<ShareReply.Described> alter(
             String group, Map<String, String> changes, List<String> reset, long deadlineMillis) {
-        ShareSettings.validate(changes, reset).ifPresent(error -> {
-            throw error.asException();
-        });
-        RecordFilter.compile(changes.getOrDefault(ShareSettings.FILTER, ""));
+        validate(changes, reset);
         return create(
                         new ShareCommand.Alter(
                                 group, changes, reset.stream().distinct().toList(), nonce()),
@@ -169,5 +167,24 @@ public final class ShareCoordinatorClient {
 
     private static String nonce() {
         return UUID.randomUUID().toString();
+    }
+
+    public CompletionStage<ShareReply.Exported> exportState(String group, long afterSequence, long deadlineMillis) {
+        return send(new ShareCommand.Export(group, afterSequence), CommandKind.READ, 0, deadlineMillis)
+                .thenApply(ShareReply.Exported.class::cast);
+    }
+
+    public CompletionStage<ShareReply.Imported> importState(
+            String group, PortableShareState state, long deadlineMillis) {
+        validate(state.settings(), List.of());
+        return create(new ShareCommand.Import(group, state, nonce()), deadlineMillis)
+                .thenApply(ShareReply.Imported.class::cast);
+    }
+
+    private static void validate(Map<String, String> changes, List<String> reset) {
+        ShareSettings.validate(changes, reset).ifPresent(error -> {
+            throw error.asException();
+        });
+        RecordFilter.compile(changes.getOrDefault(ShareSettings.FILTER, ""));
     }
 }

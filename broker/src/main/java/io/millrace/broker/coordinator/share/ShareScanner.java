@@ -102,6 +102,14 @@ final class ShareScanner {
     }
 
     private static long hash(TopicMetadata topic, @Nullable Bytes key) {
-        return key == null ? 0 : KEY_HASH.hash(key.unsafeArray(), key.unsafeOffset(), key.size(), topic.id()) | 1;
+        // The seed is not the topic id, because a backup carries the hashes to a cluster with other ids.
+        return key == null
+                ? 0
+                : KEY_HASH.hash(
+                                key.unsafeArray(),
+                                key.unsafeOffset(),
+                                key.size(),
+                                topic.name().hashCode())
+                        | 1;
     }
 }

@@ -18,6 +18,8 @@ import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
+import io.millrace.protocol.v1.BackupService;
+import io.millrace.protocol.v1.BackupServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.ClusterService;
 import io.millrace.protocol.v1.ClusterServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.GroupService;
@@ -100,6 +102,7 @@ public final class GrpcServer implements ClientProtocol {
                         AdminService.name,
                         SchedulerService.name,
                         RouteService.name,
+                        BackupService.name,
                         QueueService.name,
                         TraceService.name,
                         GroupService.name,
@@ -140,6 +143,9 @@ public final class GrpcServer implements ClientProtocol {
                 RouteService.description,
                 RouteServicePowerApiHandlerFactory.create(new RouteGrpcService(apis.routes()), errors, system)));
         methods.addAll(methodsOf(
+                BackupService.description,
+                BackupServicePowerApiHandlerFactory.create(new BackupGrpcService(apis), errors, system)));
+        methods.addAll(methodsOf(
                 TraceService.description,
                 TraceServicePowerApiHandlerFactory.create(new TraceGrpcService(apis.traces()), errors, system)));
         methods.addAll(health.methods(errors, system));
@@ -150,6 +156,7 @@ public final class GrpcServer implements ClientProtocol {
                         descriptorOf(AdminService.description),
                         descriptorOf(SchedulerService.description),
                         descriptorOf(RouteService.description),
+                        descriptorOf(BackupService.description),
                         descriptorOf(QueueService.description),
                         descriptorOf(TraceService.description),
                         descriptorOf(GroupService.description),

@@ -5,7 +5,11 @@ import java.util.List;
 /** A command for the route coordinator. A command with the id of a deleted route does not affect its successor. */
 public sealed interface RouteCommand {
     /** @param startOffsets the first offset to read, by source partition */
-    record Create(RouteDefinition route, List<Long> startOffsets) implements RouteCommand {}
+    record Create(RouteDefinition route, List<Long> startOffsets, boolean paused) implements RouteCommand {
+        public Create(RouteDefinition route, List<Long> startOffsets) {
+            this(route, startOffsets, false);
+        }
+    }
 
     record Describe(String name) implements RouteCommand {}
 

@@ -78,7 +78,7 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
 
     private RouteReply execute(RouteCommand command) {
         if (command instanceof RouteCommand.Create create) {
-            return create(create.route(), create.startOffsets());
+            return create(create.route(), create.startOffsets(), create.paused());
         } else if (command instanceof RouteCommand.Describe describe) {
             RouteState route = routes.get(describe.name());
             return route == null ? unknown(describe.name()) : route.summary(true);
@@ -112,7 +112,7 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         return new RouteReply.Rejected(new ApiError.UnknownRoute(name));
     }
 
-    private RouteReply create(RouteDefinition definition, List<Long> startOffsets) {
+    private RouteReply create(RouteDefinition definition, List<Long> startOffsets, boolean paused) {
         String name = definition.name();
         RouteState existing = routes.get(name);
         if (existing != null) {
@@ -130,7 +130,7 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         } else if (partitions > SOURCE_PARTITIONS_MAX) {
             return refused(tooManyPartitions(partitions));
         }
-        append(new RouteRecord.Defined(definition, false));
+        append(new RouteRecord.Defined(definition, paused));
         for (int partition = 0; partition < startOffsets.size(); partition++) {
             append(RouteRecord.Progress.initial(name, partition, startOffsets.get(partition)));
         }

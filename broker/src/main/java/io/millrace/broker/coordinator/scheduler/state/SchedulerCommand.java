@@ -8,8 +8,19 @@ import java.util.UUID;
 
 /** A command for the scheduler. The names of the records and their components are a format between brokers. */
 public sealed interface SchedulerCommand {
-    /** @param millis a delay if {@code relative}, and otherwise a time since the epoch */
-    record NewMessage(int partition, boolean relative, long millis, long payloadOffset, int sizeBytes) {}
+    /**
+     * @param millis a delay if {@code relative}, and otherwise a time since the epoch
+     * @param restoredId the id from a backup, or 0 for a new id
+     */
+    record NewMessage(
+            int partition, boolean relative, long millis, long payloadOffset, int sizeBytes, long restoredId) {
+        public NewMessage(int partition, boolean relative, long millis, long payloadOffset, int sizeBytes) {
+            this(partition, relative, millis, payloadOffset, sizeBytes, 0);
+        }
+    }
+
+    /** Continues the ids at the current time in microseconds, which is above all ids of a restored cluster. */
+    record SkipIds() implements SchedulerCommand {}
 
     /**
      * Adds messages whose payloads are committed.

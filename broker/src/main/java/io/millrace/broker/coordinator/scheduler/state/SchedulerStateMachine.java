@@ -37,6 +37,8 @@ public final class SchedulerStateMachine
     private static final long RETRY_MILLIS = 250;
     private static final long DEAD_LETTER_RETRY_MILLIS = 60_000;
     private static final SchedulerReply DONE = new SchedulerReply.Done();
+    private static final ApiError NO_TIME =
+            new ApiError.CoordinatorUnavailable("no other broker has confirmed the time yet");
 
     /**
      * The limits of a scheduler.
@@ -93,6 +95,8 @@ public final class SchedulerStateMachine
     private SchedulerReply decide(SchedulerCommand command) {
         if (command instanceof SchedulerCommand.Store it) {
             return store(it);
+        } else if (command instanceof SchedulerCommand.SkipIds) {
+            return skipIds();
         } else if (command instanceof SchedulerCommand.Cancel it) {
             return withEntry(it.topicId(), it.id(), this::cancel);
         } else if (command instanceof SchedulerCommand.Commit it) {
@@ -131,7 +135,7 @@ public final class SchedulerStateMachine
         for (SchedulerCommand.NewMessage message : command.messages()) {
             add(new IndexEntry(
                     command.topicId(),
-                    table.nextId(),
+                    message.restoredId() == 0 ? table.nextId() : message.restoredId(),
                     message.partition(),
                     command.half().isPresent() ? MessageStatus.PREPARED : MessageStatus.PENDING,
                     message.millis() + (message.relative() ? acceptedMillis : 0),
@@ -140,13 +144,33 @@ public final class SchedulerStateMachine
                     message.sizeBytes(),
                     command.half()));
         }
+        if (table.nextId() == firstId) {
+            append(new SchedulerRecord.Counters(firstId, 0)); // all ids were restored, but the request needs its own
+        }
         return new SchedulerReply.Stored(firstId, acceptedMillis);
+    }
+
+    private SchedulerReply skipIds() {
+        long clusterMillis = clock.upperMillis();
+        if (clusterMillis == 0) {
+            return new SchedulerReply.Rejected(NO_TIME);
+        }
+        append(new SchedulerRecord.Counters(clusterMillis * 1_000, 0));
+        return DONE;
+    }
+
+    /** The unfinished messages of all topics must have distinct ids. */
+    private boolean isInUse(long topicId, long id) {
+        return table.find(topicId, id).isPresent()
+                || countsByTopic.keySet().stream()
+                        .flatMap(other -> table.find(other, id).stream())
+                        .anyMatch(entry -> !entry.status().isFinished());
     }
 
     private Optional<ApiError> validate(SchedulerCommand.Store command, long acceptedMillis) {
         long added = (long) command.messages().size() * IndexEntry.weight(command.half());
         if (acceptedMillis == 0) {
-            return Optional.of(new ApiError.CoordinatorUnavailable("no other broker has confirmed the time yet"));
+            return Optional.of(NO_TIME);
         } else if (isDeleted.test(command.topicId())) {
             return Optional.of(new ApiError.CoordinatorUnavailable("the topic was deleted during the request"));
         } else if (command.loadElsewhere() + weight + added > limits.pendingMax()) {
@@ -158,6 +182,9 @@ public final class SchedulerStateMachine
                 return Optional.of(new ApiError.InvalidRequest(
                         message.relative() ? "delay_millis" : "deliver_at_millis",
                         message.millis() + " is not between 0 and " + millisMax + " (366 days from now)"));
+            } else if (message.restoredId() != 0 && isInUse(command.topicId(), message.restoredId())) {
+                return Optional.of(new ApiError.PolicyViolation("another scheduled message has the number "
+                        + message.restoredId() + "; wait until it is delivered, or restore into a new cluster"));
             } else if (!payloads.isRetained(message.payloadOffset())) {
                 return Optional.of(new ApiError.CoordinatorUnavailable("the request took too long to arrive"));
             }

@@ -124,4 +124,14 @@ public sealed interface ShareCommand {
      * @param lost the messages whose records no longer exist
      */
     record DeadLettersWritten(String group, long effectId, Set<MessageLocation> lost) implements ShareCommand {}
+
+    /** Reads the settings, the cursors and one page of unfinished messages for a backup. */
+    record Export(String group, long afterSequence) implements ShareCommand {}
+
+    /**
+     * Adds state from a backup, and creates the group with the backup's settings if necessary.
+     *
+     * @param nonce as in {@link Heartbeat}
+     */
+    record Import(String group, PortableShareState state, String nonce) implements ShareCommand {}
 }

@@ -67,6 +67,10 @@ final class ShareGroup {
             return describe(brokerId);
         } else if (command instanceof ShareCommand.ListMessages list) {
             return inspector().list(list.limit());
+        } else if (command instanceof ShareCommand.Export export) {
+            return PortableShareState.export(state, export.afterSequence());
+        } else if (command instanceof ShareCommand.Import imported) {
+            return imported.state().addTo(state, context.limits);
         } else if (command instanceof ShareCommand.Alter alter) {
             alter(alter);
             return describe(brokerId);

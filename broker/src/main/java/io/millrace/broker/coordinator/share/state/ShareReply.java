@@ -137,4 +137,10 @@ public sealed interface ShareReply {
             Optional<UnfinishedMessage> message) {}
 
     record Traced(List<GroupTrace> groups) implements ShareReply {}
+
+    /** A page of an export, with the sequence numbers of its last message and of the group's last message. */
+    record Exported(PortableShareState state, long pageEnd, long groupEnd) implements ShareReply {}
+
+    /** @param keptExisting whether the group has kept settings or cursors that differ from the imported ones */
+    record Imported(boolean keptExisting) implements ShareReply {}
 }

@@ -100,6 +100,11 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         String nonce = command instanceof ShareCommand.Heartbeat heartbeat
                 ? heartbeat.nonce()
                 : command instanceof ShareCommand.Alter alter ? alter.nonce() : null;
+        StoredShareGroup.Builder header = StoredShareGroup.newBuilder();
+        if (command instanceof ShareCommand.Import imported) {
+            nonce = imported.nonce();
+            header.putAllOverrides(new TreeMap<>(imported.state().settings()));
+        }
         if (nonce == null || name.isEmpty()) {
             return new ShareReply.Rejected(new ApiError.UnknownGroup(name));
         } else if (groups.size() >= context.limits.groupsMax()) {
@@ -107,7 +112,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         }
         ShareGroup group = new ShareGroup(name, context);
         groups.put(name, group);
-        group.state.write(StoredShareGroup.newBuilder().setWriter("share/" + nonce + "/" + context.nowMillis));
+        group.state.write(header.setWriter("share/" + nonce + "/" + context.nowMillis));
         return dispatch(command);
     }
 

@@ -1,0 +1,55 @@
+package io.millrace.broker.listener.grpc;
+
+import akka.grpc.javadsl.Metadata;
+import io.millrace.broker.api.Apis;
+import io.millrace.protocol.v1.BackupServicePowerApi;
+import io.millrace.protocol.v1.ExportShareGroupRequest;
+import io.millrace.protocol.v1.ExportShareGroupResponse;
+import io.millrace.protocol.v1.ExportUsersRequest;
+import io.millrace.protocol.v1.ExportUsersResponse;
+import io.millrace.protocol.v1.ImportStateResponse;
+import io.millrace.protocol.v1.Route;
+import io.millrace.protocol.v1.ScheduledBackup;
+import io.millrace.protocol.v1.ShareGroupBackup;
+import io.millrace.protocol.v1.UserBackup;
+import java.util.concurrent.CompletionStage;
+
+/** The gRPC codec for {@code backup.proto}. */
+final class BackupGrpcService implements BackupServicePowerApi {
+    private final Apis apis;
+
+    BackupGrpcService(Apis apis) {
+        this.apis = apis;
+    }
+
+    @Override
+    public CompletionStage<ExportShareGroupResponse> exportShareGroup(
+            ExportShareGroupRequest request, Metadata metadata) {
+        return apis.queues().backups().exportShareGroup(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ImportStateResponse> importShareGroup(ShareGroupBackup request, Metadata metadata) {
+        return apis.queues().backups().importShareGroup(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ImportStateResponse> importRoute(Route request, Metadata metadata) {
+        return apis.routes().importRoute(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ExportUsersResponse> exportUsers(ExportUsersRequest request, Metadata metadata) {
+        return apis.security().exportUsers(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ImportStateResponse> importUser(UserBackup request, Metadata metadata) {
+        return apis.security().importUser(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ImportStateResponse> importScheduledMessages(ScheduledBackup request, Metadata metadata) {
+        return apis.scheduler().importScheduledMessages(request, CallContexts.of(metadata));
+    }
+}
