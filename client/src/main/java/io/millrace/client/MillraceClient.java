@@ -4,6 +4,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.BackupAdmin;
 import io.millrace.client.admin.RouteAdmin;
 import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.common.Credentials;
@@ -20,6 +21,7 @@ import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
+import io.millrace.client.internal.admin.DefaultBackupAdmin;
 import io.millrace.client.internal.admin.DefaultRouteAdmin;
 import io.millrace.client.internal.admin.DefaultSecurityAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
@@ -401,6 +403,15 @@ public final class MillraceClient implements AutoCloseable {
      */
     public RouteAdmin routes() {
         return new DefaultRouteAdmin(settings, caller);
+    }
+
+    /**
+     * Returns the operations that export and import a cluster's state.
+     *
+     * @return a view that uses this client's connections
+     */
+    public BackupAdmin backups() {
+        return new DefaultBackupAdmin(caller, security());
     }
 
     /**

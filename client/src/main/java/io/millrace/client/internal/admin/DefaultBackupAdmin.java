@@ -1,0 +1,119 @@
+package io.millrace.client.internal.admin;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.grpc.MethodDescriptor;
+import io.millrace.client.admin.BackupAdmin;
+import io.millrace.client.admin.SecurityAdmin;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.StatusTranslator;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.v1.AlterQuotaRequest;
+import io.millrace.protocol.v1.BackupServiceGrpc;
+import io.millrace.protocol.v1.CommitOffsetsRequest;
+import io.millrace.protocol.v1.CommitResult;
+import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.StateEntry;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/** The implementation of {@link BackupAdmin}. Every request that it sends is safe to retry. */
+public final class DefaultBackupAdmin implements BackupAdmin {
+
+    private static final int COMMIT_ATTEMPTS = 5;
+
+    private final RetryingCaller caller;
+    private final SecurityAdmin security;
+
+    public DefaultBackupAdmin(RetryingCaller caller, SecurityAdmin security) {
+        this.caller = caller;
+        this.security = security;
+    }
+
+    @Override
+    public LogBounds bounds(TopicPartition partition) {
+        var offsets = call(
+                MessageServiceGrpc.getListOffsetsMethod(),
+                ListOffsetsRequest.newBuilder()
+                        .setTopic(partition.topic())
+                        .setPartition(partition.partition())
+                        .setLinearizable(true)
+                        .build());
+        return new LogBounds(offsets.getEarliest(), offsets.getLastStableOffset(), offsets.getLatest());
+    }
+
+    @Override
+    public void exportState(Consumer<Bytes> sink) {
+        Consumer<StateEntry.Builder> entries =
+                entry -> sink.accept(Bytes.wrap(entry.build().toByteArray()));
+        new StateExporter(caller, entries).run();
+        security.listQuotas()
+                .forEach((principal, quota) -> entries.accept(StateEntry.newBuilder()
+                        .setQuota(AlterQuotaRequest.newBuilder()
+                                .setPrincipal(principal.toString())
+                                .setProduceBytesPerSecond(
+                                        quota.produceBytesPerSecond().orElse(0))
+                                .setFetchBytesPerSecond(
+                                        quota.fetchBytesPerSecond().orElse(0))
+                                .setConnections(quota.connections().orElse(0)))));
+    }
+
+    @Override
+    public boolean importState(Bytes encoded) {
+        StateEntry entry;
+        try {
+            entry = StateEntry.parseFrom(encoded.asByteBuffer());
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("the state entry is malformed", e);
+        }
+        switch (entry.getTypeCase()) {
+            case OFFSETS -> commit(entry.getOffsets());
+            case ROUTE -> call(BackupServiceGrpc.getImportRouteMethod(), entry.getRoute());
+            case SCHEDULED -> call(BackupServiceGrpc.getImportScheduledMessagesMethod(), entry.getScheduled());
+            case ACLS -> call(SecurityServiceGrpc.getCreateAclsMethod(), entry.getAcls());
+            case SHARE_GROUP -> {
+                return !call(BackupServiceGrpc.getImportShareGroupMethod(), entry.getShareGroup())
+                        .getKeptExisting();
+            }
+            case USER -> {
+                return StateExporter.unless(
+                                ErrorCode.USER_ALREADY_EXISTS,
+                                caller.read(BackupServiceGrpc.getImportUserMethod(), entry.getUser()))
+                        .isPresent();
+            }
+            case QUOTA -> {
+                if (security.listQuotas()
+                        .containsKey(Principal.parse(entry.getQuota().getPrincipal()))) {
+                    return false;
+                }
+                call(SecurityServiceGrpc.getAlterQuotaMethod(), entry.getQuota());
+            }
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the state entry has an unknown type");
+        }
+        return true;
+    }
+
+    private void commit(CommitOffsetsRequest request) {
+        for (int attempt = 1; ; attempt++) {
+            Optional<CommitResult> failed =
+                    call(GroupServiceGrpc.getCommitOffsetsMethod(), request).getResultsList().stream()
+                            .filter(CommitResult::hasError)
+                            .findFirst();
+            if (failed.isEmpty()) {
+                return;
+            } else if (attempt == COMMIT_ATTEMPTS) {
+                throw StatusTranslator.translate(failed.get().getError());
+            }
+        }
+    }
+
+    private <ReqT, RespT> RespT call(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.read(method, request));
+    }
+}

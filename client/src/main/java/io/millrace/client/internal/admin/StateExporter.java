@@ -1,0 +1,231 @@
+package io.millrace.client.internal.admin;
+
+import io.grpc.MethodDescriptor;
+import io.millrace.client.common.ErrorCode;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.AclBinding;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.BackupServiceGrpc;
+import io.millrace.protocol.v1.CommitOffsetsRequest;
+import io.millrace.protocol.v1.CommittedOffset;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
+import io.millrace.protocol.v1.ExportShareGroupRequest;
+import io.millrace.protocol.v1.ExportShareGroupResponse;
+import io.millrace.protocol.v1.ExportUsersRequest;
+import io.millrace.protocol.v1.FetchOffsetsRequest;
+import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.ListAclsRequest;
+import io.millrace.protocol.v1.ListGroupsRequest;
+import io.millrace.protocol.v1.ListRoutesRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesRequest;
+import io.millrace.protocol.v1.ListShareGroupsRequest;
+import io.millrace.protocol.v1.ListTopicsRequest;
+import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.RouteRequest;
+import io.millrace.protocol.v1.RouteServiceGrpc;
+import io.millrace.protocol.v1.ScheduledBackup;
+import io.millrace.protocol.v1.ScheduledMessage;
+import io.millrace.protocol.v1.SchedulerServiceGrpc;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.StateEntry;
+import io.millrace.protocol.v1.Topic;
+import io.millrace.protocol.v1.UserBackup;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/** One export of a cluster's state. Not thread-safe. */
+final class StateExporter {
+    private static final int OFFSETS_PER_ENTRY = 100;
+    private static final int ELEMENTS_PER_PAGE = 1_000;
+    private static final int PAYLOAD_READS_MAX = 32;
+    private static final int PAYLOAD_BYTES_PER_ENTRY = 256 << 10;
+
+    private final RetryingCaller caller;
+    private final Consumer<StateEntry.Builder> sink;
+
+    StateExporter(RetryingCaller caller, Consumer<StateEntry.Builder> sink) {
+        this.caller = caller;
+        this.sink = sink;
+    }
+
+    /** Exports positions before scheduled messages, because a consumer's output can be a scheduled message. */
+    void run() {
+        read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance())
+                .getGroupsList()
+                .forEach(group -> exportOffsets(group.getGroup()));
+        read(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
+                .getGroupsList()
+                .forEach(group -> exportShareGroup(group.getGroup()));
+        read(RouteServiceGrpc.getListRoutesMethod(), ListRoutesRequest.getDefaultInstance())
+                .getRoutesList()
+                .forEach(route -> exportRoute(route.getName()));
+        List<String> topics = read(
+                        AdminServiceGrpc.getListTopicsMethod(),
+                        ListTopicsRequest.newBuilder().setIncludeInternal(true).build())
+                .getTopicsList()
+                .stream()
+                .map(Topic::getName)
+                .toList();
+        if (topics.contains(TopicName.SCHEDULER)) {
+            topics.stream().filter(topic -> !TopicName.isInternal(topic)).forEach(this::exportScheduled);
+        }
+        unless(
+                        ErrorCode.SECURITY_DISABLED,
+                        caller.read(SecurityServiceGrpc.getListAclsMethod(), ListAclsRequest.getDefaultInstance()))
+                .ifPresent(acls -> exportAccess(acls.getAclsList()));
+    }
+
+    private void exportOffsets(String group) {
+        var request = FetchOffsetsRequest.newBuilder().setGroup(group).build();
+        inPages(read(GroupServiceGrpc.getFetchOffsetsMethod(), request).getOffsetsList(), OFFSETS_PER_ENTRY, page -> {
+            var commit = CommitOffsetsRequest.newBuilder().setGroup(group);
+            for (CommittedOffset offset : page) {
+                commit.addOffsetsBuilder()
+                        .setTopic(offset.getTopic())
+                        .setPartition(offset.getPartition())
+                        .setOffset(offset.getOffset())
+                        .setMetadata(offset.getMetadata());
+            }
+            sink.accept(StateEntry.newBuilder().setOffsets(commit));
+        });
+    }
+
+    private void exportShareGroup(String group) {
+        var request = ExportShareGroupRequest.newBuilder().setGroup(group);
+        ExportShareGroupResponse first = read(BackupServiceGrpc.getExportShareGroupMethod(), request.build());
+        Map<String, Long> positions = new HashMap<>();
+        first.getState()
+                .getCursorsList()
+                .forEach(it -> positions.put(it.getTopic() + ":" + it.getPartition(), it.getPosition()));
+        ExportShareGroupResponse page = first;
+        while (page.getState().getMessagesCount() > 0) {
+            var part = first.getState().toBuilder().clearCursors().clearMessages();
+            // The restored group finds the messages after the first page's cursors by itself.
+            page.getState().getMessagesList().stream()
+                    .filter(it -> it.hasDeadLetterOffset()
+                            ? it.getDeadLetterOffset() < positions.getOrDefault(it.getTopic() + ":-1", 0L)
+                            : it.getOffset() < positions.getOrDefault(it.getTopic() + ":" + it.getPartition(), 0L))
+                    .forEach(part::addMessages);
+            sink.accept(StateEntry.newBuilder().setShareGroup(part));
+            if (page.getPageEnd() >= first.getGroupEnd()) {
+                break;
+            }
+            page = read(
+                    BackupServiceGrpc.getExportShareGroupMethod(),
+                    request.setAfter(page.getPageEnd()).build());
+        }
+        sink.accept(StateEntry.newBuilder()
+                .setShareGroup(first.getState().toBuilder().clearMessages()));
+    }
+
+    private void exportRoute(String name) {
+        var request = RouteRequest.newBuilder().setName(name).build();
+        sink.accept(StateEntry.newBuilder().setRoute(read(RouteServiceGrpc.getDescribeRouteMethod(), request)));
+    }
+
+    /** The listing starts with the oldest message, so the first page's total bounds it while new messages arrive. */
+    private void exportScheduled(String topic) {
+        var request = ListScheduledMessagesRequest.newBuilder().setTopic(topic).setPageSize(ELEMENTS_PER_PAGE);
+        sink.accept(StateEntry.newBuilder()
+                .setScheduled(ScheduledBackup.newBuilder().setTopic(topic)));
+        long remaining = Long.MAX_VALUE;
+        do {
+            var page = read(SchedulerServiceGrpc.getListScheduledMessagesMethod(), request.build());
+            remaining = Math.min(remaining, page.getTotal()) - page.getMessagesCount();
+            int largest = page.getMessagesList().stream()
+                    .mapToInt(ScheduledMessage::getSizeBytes)
+                    .reduce(1, Math::max);
+            inPages(
+                    page.getMessagesList(),
+                    Math.max(1, Math.min(PAYLOAD_READS_MAX, PAYLOAD_BYTES_PER_ENTRY / largest)),
+                    this::exportPayloads);
+            request.setPageToken(page.getNextPageToken());
+        } while (remaining > 0 && !request.getPageToken().isEmpty());
+    }
+
+    private void exportPayloads(List<ScheduledMessage> listed) {
+        var reads = listed.stream().map(this::describe).toList();
+        var unfinished = ScheduledBackup.newBuilder().setTopic(listed.get(0).getTopic());
+        for (var read : reads) {
+            Optional<ScheduledMessage> message = unless(ErrorCode.UNKNOWN_SCHEDULED_MESSAGE, read);
+            if (message.filter(StateExporter::lacksPayload).isPresent()) {
+                // The coordinator may have moved or delivered the payload during the read.
+                message = unless(ErrorCode.UNKNOWN_SCHEDULED_MESSAGE, describe(message.orElseThrow()));
+            }
+            if (message.filter(StateExporter::lacksPayload).isPresent()) {
+                throw new MillraceException(
+                        ErrorCode.COORDINATOR_UNAVAILABLE,
+                        "cannot read the record of scheduled message "
+                                + message.orElseThrow().getId() + "; retry, or cancel the message",
+                        Map.of());
+            }
+            message.filter(ScheduledMessage::hasRecord).ifPresent(unfinished::addMessages);
+        }
+        sink.accept(StateEntry.newBuilder().setScheduled(unfinished));
+    }
+
+    private CompletableFuture<ScheduledMessage> describe(ScheduledMessage message) {
+        return caller.read(
+                SchedulerServiceGrpc.getDescribeScheduledMessageMethod(),
+                DescribeScheduledMessageRequest.newBuilder()
+                        .setId(message.getId())
+                        .setIncludeRecord(true)
+                        .build());
+    }
+
+    private static boolean lacksPayload(ScheduledMessage message) {
+        return switch (message.getState()) {
+            case SCHEDULED_STATE_PENDING, SCHEDULED_STATE_PREPARED, SCHEDULED_STATE_DELIVERING -> !message.hasRecord();
+            default -> false;
+        };
+    }
+
+    /** Exports the rules first, so that no restored user can log in before its DENY rules exist. */
+    private void exportAccess(List<AclBinding> acls) {
+        inPages(
+                acls,
+                ELEMENTS_PER_PAGE,
+                page -> sink.accept(StateEntry.newBuilder()
+                        .setAcls(CreateAclsRequest.newBuilder().addAllAcls(page))));
+        var request = ExportUsersRequest.newBuilder();
+        List<UserBackup> users;
+        do {
+            users = read(BackupServiceGrpc.getExportUsersMethod(), request.build())
+                    .getUsersList();
+            for (UserBackup user : users) {
+                sink.accept(StateEntry.newBuilder().setUser(user));
+                request.setAfter(user.getName());
+            }
+        } while (!users.isEmpty());
+    }
+
+    private static <T> void inPages(List<T> all, int pageSize, Consumer<List<T>> action) {
+        for (int from = 0; from < all.size(); from += pageSize) {
+            action.accept(all.subList(from, Math.min(all.size(), from + pageSize)));
+        }
+    }
+
+    /** Waits for a response. Returns empty if the call fails with the expected error. */
+    static <T> Optional<T> unless(ErrorCode expected, CompletableFuture<T> response) {
+        try {
+            return Optional.of(Futures.await(response));
+        } catch (MillraceException e) {
+            if (e.errorCode() != expected) {
+                throw e;
+            }
+            return Optional.empty();
+        }
+    }
+
+    private <ReqT, RespT> RespT read(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.read(method, request));
+    }
+}
