@@ -11,6 +11,7 @@ import io.millrace.cli.admin.TopicCommands;
 import io.millrace.cli.admin.TransactionCommands;
 import io.millrace.cli.admin.WaitLeadersCommand;
 import io.millrace.cli.admin.WaitReadyCommand;
+import io.millrace.cli.backup.BackupCommands;
 import io.millrace.cli.demo.DemoCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
@@ -113,6 +114,7 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(new ConsumeCommand(console))
                 .addSubcommand(ScheduledCommands.commandLine(console))
                 .addSubcommand(RouteCommands.commandLine(console))
+                .addSubcommand(BackupCommands.commandLine(console))
                 .addSubcommand(ClusterCommand.commandLine(console))
                 .addSubcommand(new BenchCommand(console))
                 .addSubcommand(new DemoCommand(console))

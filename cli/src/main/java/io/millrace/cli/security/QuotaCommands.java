@@ -199,7 +199,7 @@ public final class QuotaCommands extends CommandGroup {
     }
 
     /** A converter for sizes with the units of the broker's settings: K and KiB are 1,024 bytes, and KB is 1,000. */
-    static final class RateConverter implements ITypeConverter<Long> {
+    public static final class RateConverter implements ITypeConverter<Long> {
         private static final Pattern RATE =
                 Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,3})?) ?(?:([kmg])(ib|b)?|b)?(?:/s)?");
 

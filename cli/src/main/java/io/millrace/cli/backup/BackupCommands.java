@@ -1,0 +1,276 @@
+package io.millrace.cli.backup;
+
+import io.millrace.cli.backup.Manifest.Chunk;
+import io.millrace.cli.backup.Manifest.RestorePoint;
+import io.millrace.cli.backup.Manifest.SavedLog;
+import io.millrace.cli.backup.Manifest.SavedTopic;
+import io.millrace.cli.security.QuotaCommands;
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.DateTimeException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The {@code millrace backup} commands. */
+@Command(
+        name = "backup",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
+        description = "Back up a running cluster, and restore it.")
+public final class BackupCommands extends CommandGroup {
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new BackupCommands())
+                .addSubcommand(new Create(console))
+                .addSubcommand(new Verify(console))
+                .addSubcommand(new Restore(console));
+    }
+
+    /** A command that copies records. */
+    abstract static class TransferCommand extends ClientCommand {
+        @Option(
+                names = "--throttle",
+                paramLabel = "RATE",
+                converter = QuotaCommands.RateConverter.class,
+                description = "Uncompressed bytes per second, such as 20MiB. Default: no limit.")
+        private long bytesPerSecond = Long.MAX_VALUE;
+
+        TransferCommand(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected final void run(MillraceClient client) {
+            // The listings of other users silently omit what they may not see.
+            if (!client.security().identity().superUser()) {
+                throw new CliException("only a super user can create or restore a backup; check `millrace whoami`");
+            }
+            transfer(client, new TransferProgress(console, bytesPerSecond));
+        }
+
+        abstract void transfer(MillraceClient client, TransferProgress progress);
+    }
+
+    @Command(
+            name = "create",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Add a restore point to a directory. Copies only new records, and resumes an interrupted run.")
+    static final class Create extends TransferCommand {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Option(names = "--to", required = true, paramLabel = "DIR", description = "Backup directory.")
+        private Path path;
+
+        @Option(
+                names = "--transaction-wait",
+                paramLabel = "TIME",
+                description = "Fail if a transaction stays open this long. Default: 90s.")
+        private Duration transactionWait = Duration.ofSeconds(90);
+
+        Create(Console console) {
+            super(console);
+        }
+
+        @Override
+        void transfer(MillraceClient client, TransferProgress progress) {
+            try {
+                int point = new BackupRun(client, new BackupDirectory(path), console, progress, transactionWait).run();
+                console.report(
+                        "created restore point " + point + " in " + path + "; copied " + progress.total() + "\n");
+            } catch (IOException e) {
+                throw new CliException("cannot write the backup in " + path + ": " + reason(e)
+                        + ". Earlier restore points are unchanged. Fix the cause, and repeat the command to resume");
+            }
+        }
+    }
+
+    /** The options that select a restore point. */
+    static final class Source {
+        @SuppressWarnings("NullAway.Init") // Set by picocli.
+        @Option(names = "--from", required = true, paramLabel = "DIR", description = "Backup directory.")
+        private Path path;
+
+        @Option(names = "--point", paramLabel = "N", description = "Restore point, from 1. Default: the latest.")
+        private @Nullable Integer point;
+
+        BackupDirectory directory() {
+            return new BackupDirectory(path);
+        }
+
+        RestorePoint open(Console console) throws IOException {
+            Manifest manifest = directory().readManifest();
+            int latest = manifest.points().size();
+            int number = point == null ? latest : point;
+            if (latest == 0) {
+                throw new CliException("the backup is incomplete; finish it with `millrace backup create`");
+            } else if (point == null && manifest.unfinished()) {
+                throw new CliException(
+                        "the latest run is incomplete; finish it with `millrace backup create`, or use the last complete one with --point "
+                                + latest);
+            } else if (number < 1 || number > latest) {
+                throw new CliException("--point is " + number + ", but the backup has the points 1 to " + latest);
+            }
+            RestorePoint found = directory().readPoint(manifest.points().get(number - 1));
+            console.report("restore point " + number + " of " + latest + ", from cluster " + manifest.clusterId()
+                    + " at " + Instant.ofEpochMilli(found.startedMillis()) + "\n");
+            console.warn(found.warnings());
+            return found;
+        }
+
+        /** Checks the hashes of the topic's files, and returns the number of records in them. */
+        long verify(SavedTopic topic) throws IOException {
+            long records = 0;
+            for (SavedLog log : topic.partitions()) {
+                for (Chunk chunk : log.chunks()) {
+                    try {
+                        directory().verify(chunk.file());
+                    } catch (CliException e) {
+                        throw new CliException("topic " + topic.name() + ": " + e.getMessage());
+                    }
+                    records += chunk.records();
+                }
+            }
+            return records;
+        }
+
+        CliException unreadable(IOException e) {
+            return new CliException("cannot read the backup in " + path + ": " + reason(e));
+        }
+    }
+
+    @Command(
+            name = "verify",
+            mixinStandardHelpOptions = true,
+            description = "Check that a restore point is complete and undamaged. Needs no cluster.")
+    static final class Verify implements Runnable {
+        @Mixin
+        private final Source source = new Source();
+
+        private final Console console;
+
+        Verify(Console console) {
+            this.console = console;
+        }
+
+        @Override
+        public void run() {
+            try {
+                RestorePoint point = source.open(console);
+                source.directory().verify(point.state());
+                for (SavedTopic topic : point.topics()) {
+                    console.report(topic.name() + ": " + Text.records(source.verify(topic)) + "\n");
+                }
+                console.report("the restore point is intact\n");
+            } catch (IOException e) {
+                throw source.unreadable(e);
+            }
+        }
+    }
+
+    @Command(
+            name = "restore",
+            mixinStandardHelpOptions = true,
+            description = "Verify a restore point, and recreate its topics and state. Overwrites nothing.")
+    static final class Restore extends TransferCommand {
+        @Mixin
+        private final Source source = new Source();
+
+        @Option(
+                names = "--topic",
+                paramLabel = "TOPIC",
+                description = "Restore only this topic and its state, without users, ACLs and quotas. Repeatable.")
+        private Set<String> names = new LinkedHashSet<>();
+
+        @Option(
+                names = "--until",
+                paramLabel = "TIME",
+                description = "End each partition before its first record after a time, such as 2026-11-21T08:30:00Z.")
+        private @Nullable String until;
+
+        @Option(
+                names = "--replication-factor",
+                paramLabel = "N",
+                description = "Replicas of all topics. Default: as in the backup, but at most one per broker.")
+        private int replicationFactor;
+
+        @Option(names = "--skip-security", description = "Do not restore users, ACLs and quotas.")
+        private boolean skipSecurity;
+
+        @Option(
+                names = "--apply-retention",
+                description = "Apply retention limits even if they delete restored records at once.")
+        private boolean applyRetention;
+
+        private long untilMillis;
+
+        Restore(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void validate() {
+            if (replicationFactor < 0) {
+                throw usageError("--replication-factor is " + replicationFactor + ", but must be positive");
+            }
+            try {
+                untilMillis =
+                        until == null ? Long.MAX_VALUE : Instant.parse(until).toEpochMilli();
+            } catch (DateTimeException | ArithmeticException e) {
+                throw usageError("invalid --until '" + until + "': expected a time such as 2026-11-21T08:30:00Z", e);
+            }
+        }
+
+        @Override
+        void transfer(MillraceClient client, TransferProgress progress) {
+            var options = new RestoreRun.Options(
+                    names.isEmpty(), names.isEmpty() && !skipSecurity, untilMillis, replicationFactor, applyRetention);
+            RestoreRun restore = new RestoreRun(client, source.directory(), console, progress, options);
+            try {
+                RestorePoint point = source.open(console);
+                List<SavedTopic> topics = names.isEmpty()
+                        ? point.topics()
+                        : names.stream().map(name -> find(point, name)).toList();
+                restore.check(topics, point.state());
+                for (SavedTopic topic : topics) {
+                    source.verify(topic);
+                }
+                if (until != null) {
+                    console.warn(
+                            List.of(
+                                    "--until can cut off the output of work that groups, routes and the scheduler have recorded as done"));
+                }
+                restore.run(topics, point.state());
+                console.report("restored " + Text.count(topics.size(), "topic", "topics") + " with " + progress.total()
+                        + "\n");
+            } catch (IOException e) {
+                throw source.unreadable(e);
+            }
+        }
+
+        private static SavedTopic find(RestorePoint point, String name) {
+            return point.topics().stream()
+                    .filter(topic -> topic.name().equals(name))
+                    .findFirst()
+                    .orElseThrow(() -> new CliException("the restore point has no topic " + name
+                            + "; if it was deleted, choose an earlier --point"));
+        }
+    }
+
+    /** The message of most subclasses is only a path. */
+    private static String reason(IOException e) {
+        return e.getClass() == IOException.class ? String.valueOf(e.getMessage()) : e.toString();
+    }
+}

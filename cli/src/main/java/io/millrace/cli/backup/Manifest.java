@@ -1,0 +1,51 @@
+package io.millrace.cli.backup;
+
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * The root of a backup, and the only file that is ever replaced. The names of these records' components are a file
+ * format.
+ *
+ * @param points the files of the restore points, oldest first
+ * @param copied the records that the next run can reuse, including those of an unfinished run
+ * @param unfinished whether a run has started after the last restore point
+ */
+record Manifest(String clusterId, List<StoredFile> points, List<SavedTopic> copied, boolean unfinished) {
+    /** An immutable file, which is named after the hash of its compressed content. */
+    record StoredFile(String sha256, long sizeBytes) {}
+
+    /** The result of a complete run. {@code state} holds length-delimited {@code StateEntry} messages. */
+    record RestorePoint(long startedMillis, StoredFile state, List<SavedTopic> topics, List<String> warnings) {}
+
+    record SavedTopic(
+            String name, UUID uuid, int replicationFactor, Map<String, String> settings, List<SavedLog> partitions) {
+        boolean isCompacted() {
+            return settings.getOrDefault("cleanup.policy", "").contains("compact");
+        }
+
+        /** Returns the time for which a tombstone is certain to stay in the log. */
+        long tombstoneMillis() {
+            return isCompacted() ? limit(settings.getOrDefault("delete.retention.ms", "86400000")) : Long.MAX_VALUE;
+        }
+
+        static long limit(String value) {
+            return value.equals("unlimited") ? Long.MAX_VALUE : Long.parseLong(value);
+        }
+    }
+
+    /**
+     * The offsets from {@code start} up to {@code end} of a partition. The first chunk can also have earlier records.
+     *
+     * @param currentAtMillis the time at which the copy last had all tombstones for its records
+     */
+    record SavedLog(long start, long end, long currentAtMillis, List<Chunk> chunks) {}
+
+    /**
+     * A file with one or more length-delimited {@code Record} messages.
+     *
+     * @param lastChecksum identifies the last record, so that the next run can detect a rewritten log
+     */
+    record Chunk(StoredFile file, long records, long lastOffset, long lastChecksum) {}
+}

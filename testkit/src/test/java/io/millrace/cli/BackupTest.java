@@ -1,0 +1,322 @@
+package io.millrace.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.RouteDescription;
+import io.millrace.client.common.Credentials;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.OffsetRange;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.client.scheduler.HalfMessageProducer;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.testkit.EmbeddedCluster;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests {@code millrace backup} from one secure broker to another. */
+@Timeout(180)
+@SuppressWarnings("NullAway.Init") // Set before the tests.
+@Tag("slow")
+class BackupTest {
+    private static final Bytes VALUE = Bytes.utf8("value");
+    private static EmbeddedCluster source;
+    private static EmbeddedCluster target;
+    private static MillraceClient from;
+    private static MillraceClient to;
+
+    @TempDir
+    private Path directory;
+
+    @BeforeAll
+    static void start() {
+        source = EmbeddedCluster.startSecure(1, Map.of());
+        target = EmbeddedCluster.startSecure(1, Map.of());
+        from = source.client();
+        to = target.client();
+        to.admin().createTopic("shifts-the-topic-ids", 1, 1);
+    }
+
+    @AfterAll
+    static void stop() {
+        source.close();
+        target.close();
+    }
+
+    @AfterEach
+    void deleteTopics() {
+        from.admin().listTopics(false).forEach(topic -> from.admin().deleteTopic(topic.name()));
+    }
+
+    @Test
+    void incrementsRestoreTheCommittedRecordsAtTheirOffsets() {
+        from.admin().createTopic("log", 1, 1, Map.of("cleanup.policy", "compact,delete"));
+        send(from, record("log", "a"), record("log", "b").withHeader("h", null).withHeader("h", Bytes.EMPTY));
+        create();
+        try (var producer = from.transactionalProducer("writer")) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(record("log", "aborted")).join();
+            send(from, ProducerRecord.of("log", Bytes.utf8("tombstone"), null));
+            assertThat(cli(source, 1, "backup create --transaction-wait 1ms --to " + directory))
+                    .contains("still open at offset 2");
+            assertThat(restore(1, "--topic log")).contains("incomplete", "--point 1");
+            producer.abortTransaction();
+            producer.inTransaction(it -> it.send(record("log", "committed")).join());
+        }
+        from.admin().deleteRecords("log", 0, 1);
+        from.admin().growTopic("log", 2);
+        send(from, record("log", "grown").withPartition(1));
+
+        assertThat(create()).contains("point 2", "copied 3 records");
+        restore(0, "--topic log");
+
+        assertThat(read(to, "log", 0))
+                .isEqualTo(read(from, "log", 0))
+                .extracting(StoredRecord::offset)
+                .containsExactly(1L, 3L, 5L);
+        assertThat(read(to, "log", 1)).isEqualTo(read(from, "log", 1));
+        assertThat(to.reader("log", 0).offsets().join()).isEqualTo(new OffsetRange(1, 7));
+        assertThat(to.admin().describeTopic("log").configs())
+                .isEqualTo(from.admin().describeTopic("log").configs());
+        assertThat(restore(1, "--topic log")).contains("already exist: log");
+    }
+
+    @Test
+    void queueKeepsItsUnfinishedMessagesAndTheirKeyOrder() {
+        from.admin().createTopic("jobs", 1, 1);
+        from.queueAdmin().alterGroup("workers", Map.of("ordering", "key", "lease.ms", "600000"));
+        send(from, record("jobs", "leased"), record("jobs", "done"));
+        send(from, Collections.nCopies(1_500, record("jobs", "leased")).toArray(ProducerRecord[]::new));
+        send(from, record("jobs", "done too"));
+        try (var queue = from.queue("workers", "jobs")) {
+            receive(queue);
+            receive(queue).ack().join();
+            receive(queue).ack().join();
+            create();
+        }
+        restore(0, "--topic jobs");
+
+        assertThat(to.queueAdmin().describeGroup("workers").partitions().get(0).backlog())
+                .isEqualTo(1_501);
+        send(to, record("jobs", "leased"), record("jobs", "new"));
+        try (var queue = to.queue("workers", "jobs")) {
+            assertThat(List.of(receive(queue), receive(queue)))
+                    .extracting(it -> it.record().offset() + "/" + it.deliveryCount())
+                    .containsExactly("0/1", "1504/1");
+        }
+    }
+
+    @Test
+    void fullRestoreHasRoutesScheduledMessagesAndUsers() {
+        from.admin().createTopic("in", 1, 1, Map.of("deduplication.window.records", "10"));
+        from.admin().createTopic("out", 1, 1);
+        send(from, record("in", "a"));
+        from.routes().create("copy", "in", "out", "");
+        from.routes().pause("copy");
+        cli(source, 0, "consume in --group readers --until-end");
+        send(from, record("in", "b"));
+        from.scheduler().cancel(schedule(from));
+        String delayed = schedule(from);
+        String half;
+        try (var producer = from.scheduler()
+                .halfMessageProducer(
+                        "in", "shop", Duration.ofHours(1), (id, record) -> HalfMessageProducer.Decision.UNKNOWN)) {
+            half = producer.prepare(record("in", "half"));
+        }
+        from.security().createUser("alice", "her password");
+        cli(source, 0, "acl add --principal alice --producer --topic in");
+        cli(source, 0, "quota set alice --connections 7");
+        cli(source, 0, "quota set bob --connections 7");
+        cli(target, 0, "quota set bob --connections 9");
+        create();
+        String afterBackup = schedule(from);
+
+        assertThat(restore(0, "")).contains("kept the existing user admin", "kept the existing quota of User:bob");
+
+        for (String id : List.of(delayed, half)) {
+            assertThat(to.scheduler().describe(id, true))
+                    .isEqualTo(from.scheduler().describe(id, true));
+        }
+        assertThat(Long.parseLong(schedule(to).substring(3)))
+                .isGreaterThan(Long.parseLong(afterBackup.substring(3)) + 1_000_000);
+        assertThat(to.routes().describe("copy").state()).isEqualTo(RouteDescription.State.PAUSED);
+        assertThat(to.routes().describe("copy").partitions().get(0).offset()).isEqualTo(1);
+        assertThat(to.admin().describeGroup("readers").partitions().get(0).committedOffset())
+                .hasValue(1);
+        assertThat(to.admin().describeTopic("in").configs())
+                .isEqualTo(from.admin().describeTopic("in").configs());
+        assertThat(to.security().listQuotas().values())
+                .extracting(it -> it.connections().orElse(0))
+                .containsExactly(7, 9);
+        send(target.client(new Credentials.Password("alice", "her password")), record("in", "allowed"));
+    }
+
+    @Test
+    void untilClampsPositionsAndOldRecordsSurviveRetention() {
+        from.admin().createTopic("old", 1, 1, Map.of("retention.ms", "86400000"));
+        send(
+                from,
+                record("old", "a").withTimestamp(1_000),
+                record("old", "b"),
+                record("old", "c").withTimestamp(0));
+        cli(source, 0, "consume old --group late --until-end");
+        try (var queue = from.queue("late-workers", "old")) {
+            receive(queue).ack().join();
+            receive(queue);
+        }
+        create();
+
+        assertThat(restore(0, "--topic old --until 1970-01-01T00:00:01Z")).contains("--config retention.ms=86400000");
+
+        assertThat(read(to, "old", 0)).hasSize(1);
+        assertThat(to.admin().describeTopic("old").configs()).containsEntry("retention.ms", "unlimited");
+        assertThat(to.admin().describeGroup("late").partitions().get(0).committedOffset())
+                .hasValue(1);
+        var progress =
+                to.queueAdmin().describeGroup("late-workers").partitions().get(0);
+        assertThat(List.of(progress.startOffset(), progress.backlog())).containsExactly(1L, 0L);
+    }
+
+    @Test
+    void recreatedTopicLeavesEarlierPointsIntact() {
+        from.admin().createTopic("twice", 1, 1);
+        send(from, record("twice", "first"));
+        List<StoredRecord> first = read(from, "twice", 0);
+        create();
+        from.admin().deleteTopic("twice");
+        from.admin().createTopic("twice", 1, 1);
+        send(from, record("twice", "second"), record("twice", "third"));
+
+        assertThat(create()).contains("copied 2 records");
+        restore(0, "--topic twice --point 1");
+
+        assertThat(read(to, "twice", 0)).isEqualTo(first);
+    }
+
+    @Test
+    void damageToAnyFileStopsTheRestoreBeforeItWrites() throws IOException {
+        from.admin().createTopic("damaged", 1, 1);
+        send(from, record("damaged", "a"));
+        create();
+        try (Stream<Path> all = Files.walk(directory)) {
+            List<Path> files = all.filter(it -> Files.isRegularFile(it) && !it.endsWith("lock"))
+                    .toList();
+            assertThat(files).hasSize(4);
+            for (Path file : files) {
+                assertThat(Files.getPosixFilePermissions(file)).isEqualTo(PosixFilePermissions.fromString("rw-------"));
+                byte[] intact = Files.readAllBytes(file);
+                byte[] damaged = intact.clone();
+                damaged[damaged.length / 2] ^= 1;
+                Files.write(file, damaged);
+                assertThat(cli(1, "backup verify --from " + directory)).contains(file + " has a wrong checksum");
+                assertThat(restore(1, "--topic damaged")).contains("wrong checksum");
+                Files.write(file, intact);
+            }
+        }
+        cli(0, "backup verify --from " + directory);
+        restore(0, "--topic damaged");
+    }
+
+    @Test
+    void createRefusesADirectoryThatIsInOtherUse() throws IOException {
+        create();
+        assertThat(cli(target, 1, "backup create --to " + directory)).contains("but this is cluster");
+        assertThat(cli(source, 1, "backup create --to " + directory.resolve("data")))
+                .contains("is not empty");
+        try (var file = FileChannel.open(directory.resolve("lock"), StandardOpenOption.WRITE)) {
+            file.lock();
+            assertThat(cli(source, 1, "backup create --to " + directory)).contains("is writing to");
+        }
+    }
+
+    private static String schedule(MillraceClient client) {
+        return client.scheduler()
+                .schedule(record("in", "later"), Duration.ofHours(1))
+                .join()
+                .id();
+    }
+
+    private static QueueMessage receive(QueueConsumer queue) {
+        return queue.receive(1, Duration.ofMinutes(1)).get(0);
+    }
+
+    private static ProducerRecord record(String topic, String key) {
+        return ProducerRecord.of(topic, Bytes.utf8(key), VALUE);
+    }
+
+    private static void send(MillraceClient client, ProducerRecord... records) {
+        try (var producer = client.newProducer()) {
+            Stream.of(records).map(producer::send).toList().forEach(CompletableFuture::join);
+        }
+    }
+
+    private static List<StoredRecord> read(MillraceClient client, String topic, int partition) {
+        PartitionReader reader = client.reader(topic, partition);
+        OffsetRange range = reader.offsets().join();
+        List<StoredRecord> records = new ArrayList<>();
+        for (long offset = range.earliest(); offset < range.latest(); ) {
+            FetchedRecords fetched = reader.fetch(offset).join();
+            records.addAll(fetched.records());
+            offset = fetched.nextOffset();
+        }
+        return records;
+    }
+
+    private String create() {
+        return cli(source, 0, "backup create --to " + directory);
+    }
+
+    private String restore(int status, String options) {
+        return cli(target, status, "backup restore --from " + directory + " " + options);
+    }
+
+    private String cli(EmbeddedCluster cluster, int status, String command) {
+        var files = cluster.securityFiles();
+        return cli(
+                status,
+                command + " -b " + cluster.bootstrap() + " --tls-ca " + files.caFile()
+                        + " --user admin --password-file " + files.adminPasswordFile());
+    }
+
+    private String cli(int status, String command) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(out, true, UTF_8),
+                Map.of("XDG_CONFIG_HOME", directory.toString()),
+                false);
+        assertThat(MillraceCli.run(console, command.split(" +")))
+                .as("%s: %s", command, out.toString(UTF_8))
+                .isEqualTo(status);
+        return out.toString(UTF_8);
+    }
+}
