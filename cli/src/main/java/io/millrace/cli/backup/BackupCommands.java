@@ -8,6 +8,7 @@ import io.millrace.cli.security.QuotaCommands;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.CommandGroup;
+import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
@@ -76,6 +77,7 @@ public final class BackupCommands extends CommandGroup {
 
         @Option(
                 names = "--transaction-wait",
+                converter = ConnectionOptions.DurationConverter.class,
                 paramLabel = "TIME",
                 description = "Fail if a transaction stays open this long. Default: 90s.")
         private Duration transactionWait = Duration.ofSeconds(90);
