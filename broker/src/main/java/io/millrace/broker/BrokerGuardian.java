@@ -19,6 +19,7 @@ import akka.cluster.typed.Subscribe;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.cluster.ClusterFormation;
 import io.millrace.broker.cluster.ClusterRemoval;
+import io.millrace.broker.cluster.SplitWatchdog;
 import io.millrace.broker.cluster.controller.InitialUsers;
 import io.millrace.broker.cluster.controller.Registrar;
 import io.millrace.broker.cluster.controller.RegistrationTracker;
@@ -40,6 +41,7 @@ import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -144,6 +146,14 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .tell(new EventStream.Subscribe<>(
                         JournalOutOfSpace.class,
                         context.messageAdapter(JournalOutOfSpace.class, full -> new DiskFull(full.problem()))));
+        context.getSystem()
+                .eventStream()
+                .tell(new EventStream.Subscribe<>(
+                        SplitWatchdog.ClusterReplaced.class,
+                        context.messageAdapter(
+                                SplitWatchdog.ClusterReplaced.class,
+                                replaced -> new FormationFailed(
+                                        new InvalidSettingsException(List.of(replaced.reason()))))));
         cluster.subscriptions()
                 .tell(Subscribe.create(context.messageAdapter(SelfUp.class, up -> Event.JOINED), SelfUp.class));
     }

@@ -102,6 +102,8 @@ public final class MillraceCli implements Runnable {
         CommandLine commandLine = new CommandLine(new MillraceCli())
                 .addSubcommand(new LauncherCommands.Quickstart())
                 .addSubcommand(BrokerCommands.commandLine(console))
+                .addSubcommand(new LauncherCommands.Log())
+                .addSubcommand(new LauncherCommands.Recover())
                 .addSubcommand(new LauncherCommands.Simulate())
                 .addSubcommand(TopicCommands.commandLine(console))
                 .addSubcommand(GroupCommands.commandLine(console))

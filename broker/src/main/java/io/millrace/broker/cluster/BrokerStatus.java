@@ -44,6 +44,21 @@ record BrokerStatus(
         return cluster.map(record -> record.identity().clusterId());
     }
 
+    /** Returns whether this broker's cluster has replaced the other broker's in a disaster recovery. */
+    boolean hasReplacedClusterOf(BrokerStatus other) {
+        return cluster.isPresent()
+                && other.clusterId()
+                        .filter(cluster.get().identity().replacedClusterIds()::contains)
+                        .isPresent();
+    }
+
+    /** Returns the error for a broker whose cluster this broker's cluster has replaced. */
+    String fencingMessage() {
+        return "this data directory is fenced: 'millrace recover' has replaced its cluster with "
+                + clusterId().orElseThrow() + ", according to broker " + brokerId + " at " + http
+                + ". Move the directory away and start with an empty one; see docs/guides/recovery.md";
+    }
+
     /** Returns the ids of the available members, or an empty set if this broker is not one of them. */
     Set<Integer> availableBrokers() {
         Set<Integer> ids = members.stream()

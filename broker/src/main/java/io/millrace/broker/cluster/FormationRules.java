@@ -25,6 +25,7 @@ import java.util.stream.Stream;
  *  new              one belongs to a cluster                  adopt that cluster's identity
  *  new              one has other security settings           wait, because it may belong to a cluster
  *  new              all are new, and a quorum responds        bootstrap a new cluster
+ *  bound            one has replaced this cluster (056)       exit
  *  bound            one of the same cluster has joined        join it
  *  bound            none has joined, and a quorum responds    form the Akka cluster again
  * </pre>
@@ -99,6 +100,11 @@ final class FormationRules {
      * @param bootstrapDelay how long a new broker looks for an existing cluster before it may bootstrap one
      */
     Step next(Duration searched, Duration bootstrapDelay) {
+        for (BrokerStatus peer : peers) {
+            if (peer.hasReplacedClusterOf(self)) {
+                return new Refuse(peer.fencingMessage());
+            }
+        }
         Optional<Step> step = self.cluster().isEmpty() ? adopt() : join().or(this::refuseForeignSeed);
         if (step.isPresent()) {
             return step.get();

@@ -2,6 +2,7 @@ package io.millrace.broker.cluster;
 
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -34,6 +35,9 @@ import java.util.function.Supplier;
  */
 public final class SplitWatchdog extends AbstractBehavior<SplitWatchdog.Command> {
     static final Duration PROBE_INTERVAL = Duration.ofMillis(500);
+
+    /** Published on the event stream when a disaster recovery has replaced this broker's cluster. The broker exits. */
+    public record ClusterReplaced(String reason) {}
 
     sealed interface Command {}
 
@@ -134,6 +138,13 @@ public final class SplitWatchdog extends AbstractBehavior<SplitWatchdog.Command>
         BrokerStatus status = self.get();
         BrokerStatus peer = probed.status().orElse(null);
         if (peer == null || peer.clusterId().isEmpty()) {
+            return this;
+        }
+        if (peer.hasReplacedClusterOf(status)) {
+            getContext()
+                    .getSystem()
+                    .eventStream()
+                    .tell(new EventStream.Publish<>(new ClusterReplaced(peer.fencingMessage())));
             return this;
         }
         if (!peer.clusterId().equals(status.clusterId())) {

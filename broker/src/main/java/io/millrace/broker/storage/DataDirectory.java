@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
+import io.millrace.partition.raft.log.storage.FileStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -39,6 +40,7 @@ public final class DataDirectory implements AutoCloseable {
             .enable(SerializationFeature.INDENT_OUTPUT)
             .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final int PID_DIGITS_MAX = 20;
+    private static final String RECOVERY_INTENT = "recovery.intent";
 
     private final Path path;
     private final FileChannel lockChannel;
@@ -97,6 +99,40 @@ public final class DataDirectory implements AutoCloseable {
             throw new StartupException(
                     "cannot read the data directory " + settings.dataDir().toAbsolutePath() + ": " + describe(e), e);
         }
+    }
+
+    /**
+     * Locks an existing directory for {@code millrace recover}, even if an earlier recovery was interrupted.
+     *
+     * @throws StartupException if it is not a data directory, or another process has locked it
+     */
+    public static DataDirectory openForRecovery(Path path) throws IOException {
+        if (read(path).isEmpty()) {
+            throw new StartupException(path.toAbsolutePath() + " is not a data directory: it has no broker.json");
+        }
+        FileChannel lock = lock(path);
+        try {
+            return new DataDirectory(path, lock, read(path).orElseThrow());
+        } catch (IOException | RuntimeException e) {
+            closeQuietly(lock);
+            throw e;
+        }
+    }
+
+    /** Returns the file that exists while a recovery is incomplete. It prevents the broker from starting. */
+    public Path recoveryIntent() {
+        return path.resolve(RECOVERY_INTENT);
+    }
+
+    /** Durably binds this directory to the recovered cluster, and then deletes {@link #recoveryIntent()}. */
+    public synchronized void completeRecovery(ClusterRecord cluster) throws IOException {
+        replace(metadata.withCluster(cluster));
+        Files.delete(recoveryIntent());
+        FileStorage.in(path).syncDirectory();
+    }
+
+    public int brokerId() {
+        return metadata.brokerId();
     }
 
     public Path path() {
@@ -252,12 +288,12 @@ public final class DataDirectory implements AutoCloseable {
         return text.matches("[0-9]+") ? Optional.of(text) : Optional.empty();
     }
 
-    private static Optional<DirectoryMetadata> readAndCheck(BrokerSettings settings) throws IOException {
-        Path file = settings.dataDir().resolve("broker.json").toAbsolutePath();
+    private static Optional<DirectoryMetadata> read(Path path) throws IOException {
+        Path file = path.resolve("broker.json").toAbsolutePath();
         if (!Files.exists(file)) {
             return Optional.empty();
         }
-        String directory = "the data directory " + settings.dataDir().toAbsolutePath();
+        String directory = "the data directory " + path.toAbsolutePath();
         DirectoryMetadata metadata;
         try {
             JsonNode json = JSON.readTree(Files.readAllBytes(file));
@@ -275,13 +311,24 @@ if (level != 0 && conflict.isPresent()) { throw new StartupException("cannot use
             throw new StartupException(
                     file + " is damaged, so the owner of the data is unknown: " + e.getOriginalMessage(), e);
         }
-        List<String> conflicts = conflicts(metadata, settings).stream()
+        return Optional.of(metadata);
+    }
+
+    private static Optional<DirectoryMetadata> readAndCheck(BrokerSettings settings) throws IOException {
+        String directory = "the data directory " + settings.dataDir().toAbsolutePath();
+        if (Files.exists(settings.dataDir().resolve(RECOVERY_INTENT))) {
+            throw new StartupException(
+                    "the recovery of " + directory + " was interrupted; run 'millrace recover' again to complete it");
+        }
+        Optional<DirectoryMetadata> found = read(settings.dataDir());
+        List<String> conflicts = found.stream()
+                .flatMap(metadata -> conflicts(metadata, settings).stream())
                 .map(conflict -> directory + " belongs to " + conflict)
                 .toList();
         if (!conflicts.isEmpty()) {
             throw new InvalidSettingsException(conflicts);
         }
-        return Optional.of(metadata);
+        return found;
     }
 
     private static List<String> conflicts(DirectoryMetadata metadata, BrokerSettings settings) {

@@ -11,6 +11,7 @@ import io.millrace.broker.cluster.FormationRules.Join;
 import io.millrace.broker.cluster.FormationRules.Refuse;
 import io.millrace.broker.cluster.FormationRules.Step;
 import io.millrace.broker.cluster.FormationRules.Wait;
+import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.broker.storage.ClusterRecord;
 import io.millrace.controller.metadata.Endpoint;
 import java.time.Duration;
@@ -55,6 +56,24 @@ class FormationRulesTest {
 
     private static String waitReason(Step step) {
         return ((Wait) step).reason();
+    }
+
+    @Test
+    void oldMajorityIsFencedByEveryLaterRecovery() {
+        ClusterRecord recovered = new ClusterRecord(
+                OURS.identity().successor("second", 1).successor("third", 1),
+                cluster("third", 99, Set.of(1), 1, 2, 3).members());
+        assertThat(refusal(next(bound(2, OURS), bound(3, OURS, 3), bound(1, recovered))))
+                .contains("fenced", "third");
+        assertThat(next(bound(1, recovered), bound(2, OURS, 2, 3), bound(3, OURS, 2, 3)))
+                .isEqualTo(new Form());
+    }
+
+    @Test
+    void identityWithoutReplacedClustersIsReadable() throws Exception {
+        String json = "{\"clusterId\":\"a\",\"initialVoters\":[1],\"bootstrapDirectoryIds\":[]}";
+        assertThat(BootstrapService.JSON.readValue(json, ClusterIdentity.class).replacedClusterIds())
+                .isEmpty();
     }
 
     @Test

@@ -44,6 +44,17 @@ public final class LauncherCommands {
     @Command(name = "start", description = "Run a broker in the foreground: --config FILE [-Dkey=value].")
     static final class StartBroker extends LauncherCommand {}
 
+    /** The commands that read log files. */
+    @Command(name = "log", description = "Read the logs of a stopped broker: 'log dump DIR' or 'log verify DIR'.")
+    public static final class Log extends LauncherCommand {}
+
+    /** The command for disaster recovery. */
+    @Command(
+            name = "recover",
+            description = "Form a new cluster from stopped survivors after a majority of replicas is lost:"
+                    + " --data-dir DIR --all.")
+    public static final class Recover extends LauncherCommand {}
+
     /** The command that runs the Raft simulator. */
     @Command(
             name = "simulate",

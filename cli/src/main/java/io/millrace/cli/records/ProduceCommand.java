@@ -99,6 +99,12 @@ public final class ProduceCommand implements Callable<Integer> {
                             + " Default: no keys.")
     private String keySeparator;
 
+    @Option(
+            names = "--from-json",
+            description = "Read each line's key, value, headers and timestamp from JSON,"
+                    + " as printed by 'log dump' and 'consume --format json'.")
+    private boolean fromJson;
+
     @Nullable @Option(
             names = {"-p", "--partition"},
             paramLabel = "N",
@@ -260,6 +266,9 @@ public final class ProduceCommand implements Callable<Integer> {
             throw new ParameterException(
                     spec.commandLine(), "--partition is " + partition + ", but must not be negative");
         }
+        if (keySeparator != null && fromJson) {
+            throw new ParameterException(spec.commandLine(), "--key-separator cannot be combined with --from-json");
+        }
         if (keySeparator != null && keySeparator.isEmpty()) {
             throw new ParameterException(spec.commandLine(), "--key-separator must not be empty");
         }
@@ -345,7 +354,9 @@ public final class ProduceCommand implements Callable<Integer> {
             key = line.slice(0, at);
             value = line.slice(at + separator.length, line.size());
         }
-        ProducerRecord record = ProducerRecord.of(topic.name(), key, value);
+        ProducerRecord record = fromJson
+                ? JsonRecordParser.parse(topic.name(), line, lineNumber)
+                : ProducerRecord.of(topic.name(), key, value);
         for (Header header : headers) {
             record = record.withHeader(header.key(), header.value());
         }

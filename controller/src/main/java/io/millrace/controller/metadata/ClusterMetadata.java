@@ -57,6 +57,12 @@ public record ClusterMetadata(
      */
     public static final int PRODUCER_IDS_PER_BLOCK = 1_000;
 
+    /**
+     * A disaster recovery continues the log at a later multiple of this index, so it reuses no topic or producer id
+     * of lost entries. It must never change.
+     */
+    public static final long INDEXES_PER_RECOVERY = 100_000_000;
+
     public static final ClusterMetadata EMPTY = new ClusterMetadata(
             Optional.empty(), 0, OptionalInt.empty(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>(), 0);
 
@@ -96,6 +102,29 @@ public record ClusterMetadata(
 
     public Optional<TopicMetadata> topic(String name) {
         return Optional.ofNullable(topics.get(name));
+    }
+
+    /** Returns a number that starts at 0 and increases with every disaster recovery (decision 056). */
+    public long recoveryCount() {
+        return appliedIndex / INDEXES_PER_RECOVERY;
+    }
+
+    /** Returns the first metadata of the cluster that replaces this one in a disaster recovery. */
+    public ClusterMetadata recovered(
+            String newId, int voter, NavigableMap<String, TopicMetadata> newTopics, long index) {
+        return new ClusterMetadata(
+                Optional.of(newId),
+                controllerEpoch,
+                controllerId,
+                brokers,
+                draining,
+                newTopics,
+                brokerSettings,
+                rebalancing,
+                MetadataQuorum.of(Set.of(voter)),
+                security,
+                featureLevel,
+                index);
     }
 
     public Optional<BrokerRegistration> broker(int brokerId) {

@@ -104,7 +104,7 @@ Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
      *
      * <pre>{@code {"v":2,"clusterId":"6f9619ff","controllerEpoch":3,"controllerId":1,"brokers":{…},"topics":{…},"appliedIndex":99}}</pre>
      */
-    static Payload encodeState(ClusterMetadata metadata) {
+    public static Payload encodeState(ClusterMetadata metadata) {
         ObjectNode state = JSON.createObjectNode();
         state.put(VERSION_FIELD, VERSION);
         state.setAll((ObjectNode) JSON.valueToTree(metadata));

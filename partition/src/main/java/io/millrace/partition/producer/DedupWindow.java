@@ -123,6 +123,9 @@ final class DedupWindow {
     /** Applies an entry whose records have no hashes. They count toward the window size but never match. */
     void onAppendedUnhashed(long index, long baseOffset, int count) {
         long atMillis = 0;
+        while (count == 0 && first < end) { // The ring cannot span the gaps of an import, so it starts again.
+            removeEarliest();
+        }
         if (first == end) {
             first = baseOffset + count;
             end = first;

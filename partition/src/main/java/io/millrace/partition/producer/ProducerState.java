@@ -27,7 +27,7 @@ public final class ProducerState {
         long index();
 
         /**
-         * A data entry.
+         * A data entry. One with the gaps of an import is described as zero records at its end offset.
          *
          * @param term the term of the leader that created the entry
          * @param batches the batches of idempotent producers

@@ -38,6 +38,7 @@ public final class InternalProducer {
     private static final int EXTRA_BYTES = 16 << 10;
 
     private final TransferPool pool = new TransferPool("internal-producer");
+    private final Supplier<ClusterMetadata> metadata;
     private final TopicResolver topics;
     private final PartitionGateway gateway;
     private final IntSupplier messageBytesMax;
@@ -50,6 +51,7 @@ public final class InternalProducer {
             IntSupplier messageBytesMax,
             int requestBytesMax,
             LongSupplier wallMillis) {
+        this.metadata = metadata;
         this.topics = new TopicResolver(metadata);
         this.gateway = gateway;
         this.messageBytesMax = messageBytesMax;
@@ -101,7 +103,7 @@ public final class InternalProducer {
         long now = wallMillis.getAsLong();
         RecordBatchBuilder builder = new RecordBatchBuilder(
                         batchBytesMax - (int) ContentHashes.sizeBytes(messages.size()))
-                .producer(id.producerId(), id.epoch(), 0);
+                .producer(id.afterRecoveries(metadata.get().recoveryCount()).producerId(), id.epoch(), 0);
         SortedMap<Integer, String> rejected = new TreeMap<>();
         for (int i = 0; i < messages.size(); i++) {
             StoredRecord message = messages.get(i);

@@ -8,18 +8,20 @@ public enum Problem {
     BROKER_NOT_READY(
             Severity.CRITICAL,
             "If this persists after a start, check that a majority of the metadata voters is running and"
-                    + " that they can reach each other. The broker's log says what it is waiting for."),
+                    + " that they can reach each other. The broker's log says what it is waiting for."
+                    + " If the majority is permanently lost, use millrace recover (see docs/guides/recovery.md)."),
     NO_LEADER(
             Severity.CRITICAL,
             "Start the brokers that hold the partition's replicas; a majority of them must run to elect a"
                     + " leader. After a failure, an election takes a few seconds. A replica that reports"
                     + " REBUILDING_REPLICA has lost its disk and cannot vote, so the others must form a majority"
-                    + " without it. With two replicas that is impossible, and the partition cannot be recovered"
-                    + " yet (see docs/guides/recovery.md)."),
+                    + " without it. If the majority is permanently lost, use millrace recover"
+                    + " (see docs/guides/recovery.md)."),
     NO_CONTROLLER(
             Severity.CRITICAL,
             "Start the metadata voters (millrace cluster voters list). Until a majority of them runs,"
-                    + " topics cannot be changed and brokers cannot join. Producing and consuming are not affected."),
+                    + " topics cannot be changed and brokers cannot join. Producing and consuming are not affected."
+                    + " If the majority is permanently lost, use millrace recover (see docs/guides/recovery.md)."),
     CONTROLLER_FAILOVER(
             Severity.WARNING,
             "No action is needed. Another broker takes over within 10 seconds of a crash, or within 40"

@@ -46,10 +46,12 @@ final class LoggedWrites {
         Payload batches = entry.payload();
         long baseOffset = -1;
         int count = 0;
+        long nextOffset = -1;
         for (RecordBatch batch :
                 RecordBatches.iterate(Bytes.wrap(batches.array(), batches.arrayOffset(), batches.sizeBytes()))) {
             baseOffset = baseOffset < 0 ? batch.baseOffset() : baseOffset;
             count += batch.recordCount();
+            nextOffset = batch.nextOffset();
             if (ProducerBatches.isInTransaction(batch)) {
                 transactions.add(ProducerBatches.updateOf(batch, batch.baseOffset(), batch.recordCount()));
             }
@@ -57,6 +59,13 @@ final class LoggedWrites {
                 sequenced.add(new Digest.SequencedBatch(ProducerBatches.describe(batch), batch.baseOffset(), 0));
             }
         }
-        return new LogUpdate.Records(entry.index(), entry.term(), baseOffset, count, sequenced, transactions);
+        boolean hasGaps = nextOffset - baseOffset > count;
+        return new LogUpdate.Records(
+                entry.index(),
+                entry.term(),
+                hasGaps ? nextOffset : baseOffset,
+                hasGaps ? 0 : count,
+                sequenced,
+                transactions);
     }
 }

@@ -38,6 +38,14 @@ public record WriteId(String writer, long number) {
         }
     }
 
+    /**
+     * Returns the identity to use after this many disaster recoveries. A recovered coordinator may reuse numbers, and
+     * the partition would otherwise discard its new writes as duplicates.
+     */
+    public WriteId afterRecoveries(long count) {
+        return count == 0 ? this : new WriteId(count + "#" + writer, number);
+    }
+
     public short epoch() {
         return (short) (number & Short.MAX_VALUE);
     }

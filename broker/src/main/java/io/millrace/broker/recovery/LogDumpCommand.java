@@ -1,0 +1,167 @@
+package io.millrace.broker.recovery;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.partition.producer.AbortedTransactions;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.raft.log.LogCorruptedException;
+import io.millrace.partition.raft.membership.MembershipCodec;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.fetch.CommittedBatches;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.StoredRecord;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code millrace log dump}. */
+@Command(
+        name = "dump",
+        description = {
+            "Print the records of one replica, including its compacted log.",
+            "The last records may never have been acknowledged. If a segment is damaged,"
+                    + " the records before the damage are printed, and the exit code is 1."
+        })
+final class LogDumpCommand implements Callable<Integer> {
+    private enum Format {
+        JSON,
+        VALUE,
+        ENTRIES
+    }
+
+    private final PrintStream out;
+    private final PrintStream errors;
+
+    @SuppressWarnings("NullAway.Init") // Set by picocli.
+    @Parameters(paramLabel = "DIR", description = "The replica's directory, such as data/replicas/orders-0~17.")
+    private Path directory;
+
+    @Option(
+            names = "--format",
+            paramLabel = "FORMAT",
+            description = "json (default; the input of 'millrace produce --from-json'), value, or entries"
+                    + " (Raft entries; always used for the metadata log).")
+    private Format format = Format.JSON;
+
+    @Option(names = "--from-offset", paramLabel = "OFFSET", description = "Skip the records before this offset.")
+    private long fromOffset;
+
+    @Option(names = "--uncommitted", description = "Include the records of aborted and open transactions.")
+    private boolean uncommitted;
+
+    private long omitted;
+
+    LogDumpCommand(PrintStream out, PrintStream errors) {
+        this.out = out;
+        this.errors = errors;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        try (OfflineLog log = OfflineLog.open(directory)) {
+            log.forEachEntry(entry -> {}); // finds damage before anything is printed
+        } catch (LogCorruptedException damage) {
+            try (OfflineLog prefix = OfflineLog.openBefore(directory, damage)) {
+                dump(prefix);
+            }
+            throw damage;
+        }
+        try (OfflineLog log = OfflineLog.open(directory)) {
+            dump(log);
+        }
+        return 0;
+    }
+
+    private void dump(OfflineLog log) throws IOException {
+        if (format == Format.ENTRIES || log.isMetadata()) {
+            log.forEachEntry(entry -> printLine(Bytes.utf8(describe(entry, log.isMetadata()))));
+            return;
+        }
+        ProducerState state = log.producerState();
+        long first = Math.max(fromOffset, state.logStartOffset());
+        AbortedTransactions aborted = state.transactions().aborted(0, Long.MAX_VALUE);
+        Map<Long, Long> openFrom = state.transactions().open().stream()
+                .collect(Collectors.toMap(open -> open.producerId(), open -> open.firstOffset()));
+        log.forEachBatch(batch -> {
+            if (batch.isControl() || batch.nextOffset() <= first) {
+                return;
+            }
+            boolean open = batch.baseOffset() >= openFrom.getOrDefault(batch.producerId(), Long.MAX_VALUE);
+            if (!uncommitted && (open || CommittedBatches.isAborted(batch, aborted))) {
+                omitted += batch.recordCount();
+                return;
+            }
+            for (StoredRecord record : batch.records()) {
+                if (record.offset() >= first) {
+                    printLine(
+                            format == Format.JSON
+                                    ? toJson(record)
+                                    : Objects.requireNonNullElse(record.value(), Bytes.EMPTY));
+                }
+            }
+        });
+        if (omitted > 0) {
+            errors.println(
+                    "Omitted " + omitted + " records of aborted or open transactions; --uncommitted prints them.");
+        }
+    }
+
+    private void printLine(Bytes line) throws IOException {
+        out.write(line.unsafeArray(), line.unsafeOffset(), line.size());
+        out.write('\n');
+        if (out.checkError()) {
+            throw new IOException("cannot write to standard output, so the dump is incomplete");
+        }
+    }
+
+    private static String describe(Entry entry, boolean metadata) {
+        String content = entry.payload().sizeBytes() + " bytes";
+        if (entry.type() == EntryType.CONFIGURATION) {
+            content = MembershipCodec.decode(entry.payload()).toString();
+        } else if (entry.type() == EntryType.DATA && metadata) {
+            MetadataCommand command = MetadataCodec.decode(entry.payload());
+            content = command instanceof MetadataCommand.ChangeSecurity
+                    ? "change-security (hidden, because it may contain password hashes)"
+                    : MetadataCodec.toJson(command);
+        } else if (entry.type() == EntryType.DATA) {
+            LogSlice batches = LogSlice.of(entry.payload());
+            content += ", offsets " + batches.baseOffset() + " to " + (batches.nextOffset() - 1);
+        }
+        return "entry " + entry.index() + " term " + entry.term() + " " + entry.type() + " " + content;
+    }
+
+    /** Uses the field names of {@code millrace consume --format json}. */
+    private static Bytes toJson(StoredRecord record) {
+        ObjectNode json = JsonNodeFactory.instance.objectNode();
+        json.put("offset", record.offset()).put("timestampMillis", record.timestampMillis());
+        put(json, "key", record.key());
+        put(json, "value", record.value());
+        for (Header header : record.headers()) {
+            put(json.withArrayProperty("headers").addObject().put("key", header.key()), "value", header.value());
+        }
+        return Bytes.utf8(json.toString());
+    }
+
+    private static void put(ObjectNode json, String name, @Nullable Bytes bytes) {
+        if (bytes == null) {
+            json.putNull(name);
+        } else if (Bytes.utf8(bytes.toUtf8()).equals(bytes)) {
+            json.put(name, bytes.toUtf8());
+        } else {
+            json.put(name + "Base64", bytes.toByteArray());
+        }
+    }
+}

@@ -1,0 +1,47 @@
+package io.millrace.broker.recovery;
+
+import io.millrace.protocol.record.CorruptRecordBatchException;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code millrace log verify}. */
+@Command(
+        name = "verify",
+        description = "Check every checksum of a stopped broker's logs. Exits with 1 if any log is damaged.")
+final class LogVerifyCommand implements Callable<Integer> {
+    private final PrintStream out;
+
+    @SuppressWarnings("NullAway.Init") // Set by picocli.
+    @Parameters(paramLabel = "DIR", description = "A data directory, or the directory of one replica.")
+    private Path directory;
+
+    LogVerifyCommand(PrintStream out) {
+        this.out = out;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        Path parent = directory.resolve("replicas");
+        List<Path> replicas = Files.isDirectory(parent) ? OfflineLog.replicasIn(parent) : List.of(directory);
+        int failed = 0;
+        for (Path replica : replicas) {
+            try (OfflineLog log = OfflineLog.open(replica)) {
+                OfflineLog.Summary found = log.verify();
+                out.println("OK      " + replica.getFileName() + ": " + found.records() + " records, end offset "
+                        + found.endOffset() + ", last entry " + found.last().index() + " in term "
+                        + found.last().term());
+            } catch (IOException | CorruptRecordBatchException e) {
+                failed++;
+                out.println("FAILED  " + replica.getFileName() + ": " + OfflineTools.describe(e));
+            }
+        }
+        out.println((replicas.size() - failed) + " of " + replicas.size() + " logs are intact.");
+        return failed == 0 ? 0 : 1;
+    }
+}

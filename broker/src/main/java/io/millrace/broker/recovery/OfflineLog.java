@@ -1,0 +1,188 @@
+package io.millrace.broker.recovery;
+
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.raft.log.CompactedLog;
+import io.millrace.partition.raft.log.CompactedLogSummary;
+import io.millrace.partition.raft.log.LogCorruptedException;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.segment.SegmentIndex;
+import io.millrace.partition.raft.log.storage.ReadOnlyStorage;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipCodec;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.snapshot.StateMachine;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.protocol.record.RecordBatch;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** A replica's log as a starting broker would find it. It never changes a file. Not thread-safe. */
+final class OfflineLog implements Closeable {
+    private static final int READ_BYTES = 1 << 20;
+
+    /** A consumer that may perform I/O. */
+    interface Visitor<T> {
+        void visit(T item) throws IOException;
+    }
+
+    /**
+     * The contents of an intact log.
+     *
+     * @param records includes transaction markers and aborted records
+     * @param newestMillis the largest record timestamp, or -1
+     * @param voters the voters of the last configuration; empty if the group still has its bootstrap members
+     */
+    record Summary(LogPosition last, long endOffset, long records, long newestMillis, List<Integer> voters) {}
+
+    private final SegmentedLog log;
+    private final boolean metadata;
+
+    private OfflineLog(Path directory, Storage storage) throws IOException {
+        if (!SegmentedLog.exists(storage)) {
+            throw new IOException(
+                    directory + " contains no log; a replica's directory is DATA_DIR/replicas/TOPIC-PARTITION~ID");
+        }
+        this.metadata = directory.toRealPath().getFileName().toString().startsWith(SurvivorReport.METADATA);
+        this.log = SegmentedLog.open(
+                storage, LogSettings.DEFAULT, metadata ? OffsetReader.withoutOffsets() : OffsetReader.recordBatches());
+    }
+
+    static OfflineLog open(Path directory) throws IOException {
+        return new OfflineLog(directory, new ReadOnlyStorage(directory));
+    }
+
+    /** Opens the entries that precede a damaged frame. Throws {@code damage} if it is not in a segment. */
+    static OfflineLog openBefore(Path directory, LogCorruptedException damage) throws IOException {
+        if (!SegmentHeader.isFileName(damage.file())) {
+            throw damage;
+        }
+        Storage storage = new ReadOnlyStorage(directory);
+        for (String name : storage.list()) {
+            if (SegmentHeader.isFileName(name) && name.compareTo(damage.file()) > 0) {
+                storage.delete(name);
+            }
+        }
+        storage.delete(SegmentIndex.fileNameFor(damage.file()));
+        try (StorageFile file = storage.open(damage.file())) {
+            file.truncate(damage.position());
+        }
+        return new OfflineLog(directory, storage);
+    }
+
+    /** Returns the subdirectories that are named like a replica, sorted. Quarantined logs are not included. */
+    static List<Path> replicasIn(Path parent) throws IOException {
+        try (Stream<Path> paths = Files.list(parent)) {
+            return paths.filter(path -> Files.isDirectory(path)
+                            && path.getFileName().toString().matches(".+-\\d+~\\d+"))
+                    .sorted()
+                    .toList();
+        }
+    }
+
+    boolean isMetadata() {
+        return metadata;
+    }
+
+    void forEachEntry(Visitor<Entry> visitor) throws IOException {
+        long last = log.lastPosition().index();
+        for (long next = log.firstIndex(); next <= last; ) {
+            for (Entry entry : log.read(next, last, READ_BYTES)) {
+                visitor.visit(entry);
+                next++;
+            }
+        }
+    }
+
+    /** Applies the snapshot and all entries, committed or not. */
+    void replay(StateMachine machine) throws IOException {
+        log.startSnapshot().ifPresent(snapshot -> machine.restore(snapshot.state()));
+        forEachEntry(machine::apply);
+    }
+
+    /** Visits the batches of the compacted log, and then those of the segments that it has not replaced. */
+    void forEachBatch(Visitor<RecordBatch> visitor) throws IOException {
+        scan(entry -> {}, visitor);
+    }
+
+    private void scan(Visitor<Entry> entries, Visitor<RecordBatch> batches) throws IOException {
+        try (CompactedLog compacted = log.compacted().open()) {
+            if (compacted != null) {
+                CompactedLog.Cursor cursor = compacted.cursor(0);
+                for (CompactedLog.Frame frame = cursor.next(); frame != null; frame = cursor.next()) {
+                    batches.visit(frame.batch());
+                }
+                var unused = compacted.verify(compacted.summary().framesBytes(), READ_BYTES); // checks the index
+            }
+        }
+        long compactedEnd = compactedEndOffset();
+        forEachEntry(entry -> {
+            entries.visit(entry);
+            if (entry.type() == EntryType.DATA && !metadata) {
+                for (RecordBatch batch : LogSlice.of(entry.payload()).batches()) {
+                    if (batch.nextOffset() > compactedEnd) {
+                        batches.visit(batch);
+                    }
+                }
+            }
+        });
+    }
+
+    private long compactedEndOffset() {
+        return log.compacted().summary().map(CompactedLogSummary::endOffset).orElse(0L);
+    }
+
+    /** Reads the whole log and checks all checksums. Throws if the log is damaged or incomplete. */
+    Summary verify() throws IOException {
+        if (compactedEndOffset() > log.nextOffset()) {
+            throw new IOException("the replica stopped while it was receiving a snapshot, so its log is incomplete");
+        }
+        var found = new Object() {
+            long records;
+            long newestMillis = -1;
+            Optional<Membership> members = Optional.empty();
+        };
+        found.members = log.startSnapshot().map(start -> start.configuration().membership());
+        scan(
+                entry -> {
+                    if (entry.type() == EntryType.CONFIGURATION) {
+                        found.members = Optional.of(MembershipCodec.decode(entry.payload()));
+                    }
+                },
+                batch -> {
+                    batch.validateStored();
+                    found.records += batch.recordCount();
+                    found.newestMillis = Math.max(found.newestMillis, batch.maxTimestampMillis());
+                });
+        List<Integer> voters = found.members.stream()
+                .flatMap(members -> members.voters().stream())
+                .map(NodeId::value)
+                .toList();
+        return new Summary(log.lastPosition(), log.nextOffset(), found.records, found.newestMillis, voters);
+    }
+
+    /** Returns the transactions and the log start offset at the end of a partition's log. */
+    ProducerState producerState() throws IOException {
+        PartitionStateMachine machine = new PartitionStateMachine();
+        replay(machine);
+        return ProducerState.fromBytes(machine.snapshot().toByteArray(), Optional.empty());
+    }
+
+    @Override
+    public void close() throws IOException {
+        log.close();
+    }
+}

@@ -1,0 +1,237 @@
+package io.millrace.broker.recovery;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import io.millrace.broker.recovery.RecoveryPlan.Action;
+import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
+import io.millrace.broker.storage.ClusterRecord;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** The command {@code millrace recover}. */
+@Command(
+        name = "recover",
+        sortOptions = false,
+        description = {
+            "Form a new cluster from the surviving brokers after a majority of replicas is permanently lost.",
+            "This can lose acknowledged records. Stop all brokers, and read docs/guides/recovery.md first."
+                    + " Without --confirm, the command only prints its plan."
+        })
+final class RecoverCommand implements Callable<Integer> {
+    private final PrintStream out;
+
+    @SuppressWarnings("NullAway.Init") // Set by picocli.
+    @Option(names = "--data-dir", required = true, paramLabel = "DIR", description = "This survivor's data directory.")
+    private Path dataDir;
+
+    @Option(names = "--all", description = "Recover every partition that has lost its majority.")
+    private boolean all;
+
+    @Option(
+            names = "--partition",
+            split = ",",
+            paramLabel = "TOPIC[:N]",
+            description = "Recover these topics or partitions, even if they seem to have a majority.")
+    private List<String> partitions = new ArrayList<>();
+
+    @Option(
+            names = "--write-report",
+            paramLabel = "FILE",
+            description = "Only describe this directory in a new file, for the other survivors.")
+    private @Nullable Path reportFile;
+
+    @Option(
+            names = "--reports",
+            arity = "1..*",
+            paramLabel = "FILE",
+            description = "The reports of all survivors. Every other broker counts as lost.")
+    private List<Path> reports = new ArrayList<>();
+
+    @Option(
+            names = "--offset-gap",
+            paramLabel = "N",
+            defaultValue = "1000000000",
+            description = "Offsets to skip, so that new records do not reuse those of lost records."
+                    + " Default: ${DEFAULT-VALUE}.")
+    private int offsetGap;
+
+    @Option(names = "--allow-empty", description = "Accept that partitions without an intact replica become empty.")
+    private boolean allowEmpty;
+
+    @Option(names = "--confirm", paramLabel = "CODE", description = "Apply the plan whose dry run printed this code.")
+    private @Nullable String confirmation;
+
+    RecoverCommand(PrintStream out) {
+        this.out = out;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        try (DataDirectory directory = DataDirectory.openForRecovery(dataDir)) {
+            if (Files.exists(directory.recoveryIntent())) {
+                out.println("An interrupted recovery must be completed first. Its original options apply.");
+                recover(directory, read(directory.recoveryIntent(), RecoveryRequest.class), true);
+            } else if (reportFile != null) {
+                write(reportFile, SurvivorReport.of(directory));
+                out.println("Wrote " + reportFile + ". Keep it private: it contains the users' password hashes.");
+            } else if (isAlreadyApplied(directory)) {
+                out.println("This directory is already recovered.");
+            } else {
+                recover(directory, newRequest(directory), false);
+            }
+        }
+        return 0;
+    }
+
+    private boolean isAlreadyApplied(DataDirectory directory) {
+        return directory
+                .cluster()
+                .map(ClusterRecord::identity)
+                .filter(cluster -> !cluster.replacedClusterIds().isEmpty()
+                        && RecoveryRequest.codeOf(cluster.clusterId()).equals(confirmation))
+                .isPresent();
+    }
+
+    private RecoveryRequest newRequest(DataDirectory directory) throws IOException {
+        if (!all && partitions.isEmpty()) {
+            throw new ToolException("choose what to recover with --all or --partition");
+        } else if (offsetGap < 0) {
+            throw new ToolException("--offset-gap is " + offsetGap + "; it must not be negative");
+        }
+        Set<SurvivorReport> survivors = new HashSet<>();
+        for (Path report : reports) {
+            survivors.add(read(report, SurvivorReport.class));
+        }
+        survivors.add(SurvivorReport.of(directory));
+        return new RecoveryRequest(
+                survivors.stream()
+                        .sorted(Comparator.comparingInt(SurvivorReport::brokerId))
+                        .toList(),
+                all,
+                new TreeSet<>(partitions),
+                offsetGap);
+    }
+
+    private void recover(DataDirectory directory, RecoveryRequest request, boolean resumed) throws IOException {
+        RecoveryPlan plan = RecoveryPlanner.plan(request);
+        String code = RecoveryRequest.codeOf(plan.cluster().clusterId());
+        long empty = plan.count(Action.EMPTY);
+        if (confirmation == null) {
+            print(request, plan);
+            out.println("\nThis was a dry run. To apply it, repeat the command on every survivor with"
+                    + (empty > 0 ? " --allow-empty" : "") + " --confirm " + code);
+            return;
+        } else if (!confirmation.equals(code)) {
+            throw new ToolException(
+                    "the code " + confirmation + " does not match this plan, so nothing was changed. The data,"
+                            + " the reports or the options differ from the dry run; repeat it without --confirm");
+        } else if (!resumed) {
+            if (empty > 0 && !allowEmpty) {
+                throw new ToolException(empty + " partitions have no intact replica and would lose all records. Add the"
+                        + " --reports of other survivors, choose others with --partition,"
+                        + " or accept it with --allow-empty");
+            }
+            Path temporary = dataDir.resolve("recovery.tmp");
+            Files.deleteIfExists(temporary);
+            write(temporary, request);
+            Files.move(temporary, directory.recoveryIntent(), StandardCopyOption.ATOMIC_MOVE);
+        }
+        FileStorage.in(dataDir).syncDirectory();
+        new RecoveryExecutor(directory, plan).apply();
+        out.println("Broker " + directory.brokerId() + " now belongs to cluster "
+                + plan.cluster().clusterId() + ".");
+        out.println("When all of the survivors " + plan.setAside().keySet() + " are recovered, start them.");
+        out.println("Then start the lost brokers with empty data directories, and restart all clients.");
+    }
+
+    private void print(RecoveryRequest request, RecoveryPlan plan) {
+        Set<Integer> lost = new TreeSet<>(plan.metadata().brokers().keySet());
+        lost.removeAll(plan.setAside().keySet());
+        SurvivorReport source = plan.metadataSource();
+        out.println("Cluster:   " + plan.cluster().clusterId() + " replaces "
+                + source.cluster().clusterId());
+        out.println("Survivors: " + plan.setAside().keySet());
+        out.println("Lost:      " + lost + "; their data directories can never join the new cluster");
+        out.println("Metadata:  from broker " + source.brokerId()
+                + "; changes to topics, settings, users and ACLs after entry "
+                + source.log(SurvivorReport.METADATA).last().index() + " are lost\n");
+        out.println("KEEP       " + plan.count(Action.KEEP) + " partitions that still have a majority");
+        for (PartitionPlan partition : plan.partitions()) {
+            if (partition.action() != Action.KEEP) {
+                out.printf(
+                        "%-10s %s:%s %s%n",
+                        partition.action(),
+                        partition.source().topic(),
+                        partition.source().partition(),
+                        describe(partition));
+            }
+        }
+        for (SurvivorReport survivor : request.survivors()) {
+            String where = " on broker " + survivor.brokerId();
+            survivor.damaged()
+                    .forEach(group ->
+                            out.println("DAMAGED    " + group + where + " is not used; see 'millrace log verify'"));
+            plan.setAside()
+                    .getOrDefault(survivor.brokerId(), Set.of())
+                    .forEach(group -> out.println(
+                            "SET ASIDE  " + group + where + " moves to " + RecoveryExecutor.setAsideName(plan)));
+        }
+        out.println(
+                """
+
+                The survivors cannot know how much the lost brokers had acknowledged. In addition:
+                - Records that were never acknowledged may become visible.
+                - Recent transactions may not be atomic, and aborted records may become visible.
+                - Groups, queues, routes and the scheduler may repeat recent work.""");
+    }
+
+    private static String describe(PartitionPlan partition) {
+        if (!partition.isForced()) {
+            return "has no majority and was not chosen, so it remains without a leader";
+        }
+        OfflineLog.Summary log = partition.log();
+        String loss = partition.action() == Action.EMPTY
+                ? "has no intact replica: ALL records are lost"
+                : "from broker " + partition.source().brokerId() + ": any records from offset " + log.endOffset()
+                        + " on are lost"
+                        + (log.newestMillis() > 0
+                                ? " (newest kept: " + Instant.ofEpochMilli(log.newestMillis()) + ")"
+                                : "");
+        return loss + "; continues at offset " + (log.endOffset() + partition.offsetGap());
+    }
+
+    private static <T> T read(Path file, Class<T> type) throws IOException {
+        try {
+            return RecoveryRequest.JSON.readValue(Files.readAllBytes(file), type);
+        } catch (JsonProcessingException e) {
+            throw new ToolException(
+                    file + " is damaged or was not written by 'millrace recover': " + e.getOriginalMessage());
+        }
+    }
+
+    private static void write(Path file, Object value) throws IOException {
+        if (Files.exists(file)) {
+            throw new ToolException(file + " already exists; delete it or choose another name");
+        }
+        Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.write(
+                file, RecoveryRequest.JSON.writeValueAsBytes(value), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+    }
+}

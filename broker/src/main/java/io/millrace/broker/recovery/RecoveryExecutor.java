@@ -1,0 +1,120 @@
+package io.millrace.broker.recovery;
+
+import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
+import io.millrace.broker.storage.ClusterRecord;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.storage.KnownMembers;
+import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipCodec;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.protocol.record.RecordBatches;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * The application of a plan to one locked data directory. Every step can be repeated after a crash.
+ *
+ * <p>The journal is unchanged. A sole replica whose log has a later term than its journal takes its configuration from
+ * the log, and a replica without a log rejoins without a vote (decision 008).
+ */
+final class RecoveryExecutor {
+    private final DataDirectory directory;
+    private final RecoveryPlan plan;
+    private final Membership soleVoter;
+
+    RecoveryExecutor(DataDirectory directory, RecoveryPlan plan) {
+        this.directory = directory;
+        this.plan = plan;
+        this.soleVoter = Membership.ofVoters(Set.of(new NodeId(directory.brokerId())));
+    }
+
+    /** Returns the name of the subdirectory that receives the logs which the new cluster does not use. */
+    static String setAsideName(RecoveryPlan plan) {
+        return "before-recovery-" + RecoveryRequest.codeOf(plan.cluster().clusterId());
+    }
+
+    void apply() throws IOException {
+        setAside();
+        if (plan.metadataSource().brokerId() == directory.brokerId()) {
+            writeMetadata();
+        }
+        for (PartitionPlan partition : plan.partitions()) {
+            if (partition.isForced() && partition.source().brokerId() == directory.brokerId()) {
+                makeSoleVoter(partition);
+            }
+        }
+        directory.completeRecovery(new ClusterRecord(plan.cluster(), KnownMembers.of(plan.metadata())));
+    }
+
+    private void setAside() throws IOException {
+        Path target = directory.path().resolve(setAsideName(plan));
+        Storage storage = FileStorage.in(target);
+        for (String group : plan.setAside().getOrDefault(directory.brokerId(), Set.of())) {
+            if (!Files.exists(target.resolve(group))) {
+                Files.move(directory.replicas().resolve(group), target.resolve(group), StandardCopyOption.ATOMIC_MOVE);
+            }
+        }
+        storage.syncDirectory();
+        FileStorage.in(directory.replicas()).syncDirectory();
+    }
+
+    private void writeMetadata() throws IOException {
+        FileStorage.delete(directory.replicas().resolve(SurvivorReport.METADATA)); // from an interrupted attempt
+        LogPosition start = new LogPosition(plan.metadata().appliedIndex(), plan.term());
+        try (SegmentedLog log = open(SurvivorReport.METADATA, OffsetReader.withoutOffsets())) {
+            log.reset(new Snapshot(
+                    start, 0, new Configuration(start, soleVoter), MetadataCodec.encodeState(plan.metadata())));
+        }
+    }
+
+    private void makeSoleVoter(PartitionPlan partition) throws IOException {
+        try (SegmentedLog log = open(partition.source().group(), OffsetReader.recordBatches())) {
+            long next = partition.log().last().index() + 1;
+            log.truncateFrom(next); // removes the entries of an interrupted attempt
+            log.append(
+                    List.of(new Entry(next, plan.term(), EntryType.CONFIGURATION, MembershipCodec.encode(soleVoter))));
+            if (partition.offsetGap() > 0) {
+                log.append(List.of(new Entry(
+                        next + 1, plan.term(), EntryType.DATA, gap(log.nextOffset(), partition.offsetGap()))));
+            }
+        }
+    }
+
+    /** Returns a batch that covers offsets but has no records. Its timestamp is 0, so that searches by time skip it. */
+    private Payload gap(long baseOffset, int offsets) {
+        RecordBatchBuilder builder = new RecordBatchBuilder(2 * RecordBatch.HEADER_SIZE);
+        builder.tryAppend(0, null, null, List.of());
+        byte[] bytes = builder.build().toByteArray();
+        RecordBatches.assignOffsets(bytes, 0, bytes.length, baseOffset, (int) Math.min(plan.term(), Integer.MAX_VALUE));
+        RecordBatch empty = RecordBatchFilter.empty(RecordBatch.at(Bytes.wrap(bytes), 0));
+        return Payload.wrap(
+                RecordBatchFilter.endBefore(empty, baseOffset + offsets).bytes().toByteArray());
+    }
+
+    private SegmentedLog open(String group, OffsetReader offsets) throws IOException {
+        return SegmentedLog.open(
+                FileStorage.in(directory.replicas().resolve(group)),
+                LogSettings.DEFAULT.withPreallocateBytesMax(0),
+                offsets);
+    }
+}

@@ -1,0 +1,49 @@
+package io.millrace.cli.records;
+
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.cli.support.CliException;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.util.Base64;
+import org.jspecify.annotations.Nullable;
+
+/** The parser for the lines of {@code consume --format json} and {@code log dump}. It ignores their positions. */
+final class JsonRecordParser {
+    private static final ObjectMapper JSON = new ObjectMapper().enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+
+    private JsonRecordParser() {}
+
+    static ProducerRecord parse(String topic, Bytes line, long lineNumber) {
+        try {
+            JsonNode json = JSON.readTree(line.unsafeArray(), line.unsafeOffset(), line.size());
+            if (!json.has("value") && !json.has("valueBase64")) {
+                throw new IllegalArgumentException("it has no field 'value' or 'valueBase64'");
+            }
+            ProducerRecord record = ProducerRecord.of(topic, bytes(json, "key"), bytes(json, "value"));
+            for (JsonNode header : json.path("headers")) {
+                record = record.withHeader(header.required("key").asText(), bytes(header, "value"));
+            }
+            long timestampMillis = json.path("timestampMillis").asLong(-1);
+            return timestampMillis < 0 ? record : record.withTimestamp(timestampMillis);
+        } catch (IOException e) {
+            throw new CliException("stopped at line " + lineNumber + ": it is not valid JSON");
+        } catch (IllegalArgumentException e) {
+            throw new CliException("stopped at line " + lineNumber + ": " + e.getMessage());
+        }
+    }
+
+    private static @Nullable Bytes bytes(JsonNode json, String name) {
+        if (json.hasNonNull(name + "Base64")) {
+            return Bytes.wrap(
+                    Base64.getDecoder().decode(json.path(name + "Base64").asText()));
+        } else if (!json.hasNonNull(name)) {
+            return null;
+        } else if (!json.path(name).isTextual()) {
+            throw new IllegalArgumentException("the field '" + name + "' must be a string or null");
+        }
+        return Bytes.utf8(json.path(name).asText());
+    }
+}

@@ -1,0 +1,214 @@
+package io.millrace.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.cluster.ProcessCluster.Result;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests of the runbook for a lost majority in {@code docs/guides/recovery.md}. */
+@Tag("slow")
+@Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
+class DisasterRecoveryTest {
+    private static final String RECORD =
+            """
+            "timestampMillis":%d,"keyBase64":"/wA=","value":"kept","headers":[{"key":"h","value":null}]}"""
+                    .formatted(System.currentTimeMillis());
+
+    @Test
+    void staleSurvivorFencesTheRunningOldMajorityAndRegainsThreeReplicas(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
+            cluster.startAll();
+            admin(cluster, "topic create orders --partitions 1 --replication-factor 3");
+            produce(cluster, "orders --from-json", "{" + RECORD);
+            awaitReplicas(cluster, 3, "orders", 0);
+            assertThat(cluster.run("recover", "--data-dir", cluster.dataOf(3).toString(), "--all")
+                            .err())
+                    .contains("in use");
+            cluster.stop(3);
+            produce(cluster, "orders", "lost\nlost");
+            admin(cluster, "topic create forgotten --partitions 1 --replication-factor 2");
+
+            assertThat(tool(cluster, "log dump " + replicaOf(cluster, 3, "orders")))
+                    .isEqualTo("{\"offset\":0," + RECORD + "\n");
+            assertThat(recover(cluster, "--all", 3)).contains("orders:0 from broker 3: any records from offset 1 on");
+            cluster.start(3);
+            for (int old : List.of(1, 2)) {
+                assertFenced(cluster, old);
+                cluster.killAndWipe(old);
+            }
+            cluster.awaitReady(3);
+            produce(cluster, "orders", "new");
+            assertThat(admin(cluster, "consume orders --until-end --partition 0 --offset 3"))
+                    .as("a consumer that had read the lost records")
+                    .isEqualTo("new\n");
+
+            cluster.startAll(List.of(1, 2));
+            awaitReplicas(cluster, 3, "orders", 0);
+            awaitThreeVoters(cluster, 3, "/api/v1/metadata");
+            cluster.stop(3);
+            admin(cluster, "topic create forgotten --partitions 1 --replication-factor 2");
+            assertThat(admin(cluster, "consume orders --until-end")).isEqualTo("kept\nnew\n");
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void twoOfFiveSurvivorsKeepTheirRecordsAndGroups(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 5)) {
+            cluster.startAll();
+            admin(
+                    cluster,
+                    "topic create orders --assign 0=1,2,3 --assign 1=1,3,4 --assign 2=2,4,5"
+                            + " --assign 3=3,4,5 --assign 4=2,1,5");
+            for (int partition = 0; partition < 5; partition++) {
+                produce(cluster, "orders --partition " + partition, "old" + partition);
+                awaitReplicas(cluster, 1, "orders", partition);
+            }
+            assertThat(admin(cluster, "consume orders --until-end --group g")).hasLineCount(5);
+            cluster.killAll();
+
+            String options = "--all --partition orders:4 --allow-empty --reports";
+            for (int id : List.of(1, 2)) {
+                Path report = directory.resolve("report-" + id);
+                tool(cluster, "recover --data-dir " + cluster.dataOf(id) + " --write-report " + report);
+                options += " " + report;
+            }
+            assertThat(recover(cluster, options, 1, 2))
+                    .contains("orders:1 from broker 1", "orders:2 from broker 2", "orders:3 has no intact replica")
+                    .doesNotContain("orders:0");
+            cluster.startAll(List.of(1, 2));
+            assertThat(admin(cluster, "consume orders --until-end").lines())
+                    .containsExactlyInAnyOrder("old0", "old1", "old2", "old4");
+
+            List<Integer> lost = List.of(3, 4, 5);
+            for (int id : lost) {
+                cluster.start(id);
+            }
+            for (int id : lost) {
+                assertFenced(cluster, id);
+                cluster.killAndWipe(id);
+            }
+            cluster.startAll(lost);
+            for (int partition = 0; partition < 5; partition++) {
+                produce(cluster, "orders --partition " + partition, "new" + partition);
+                awaitReplicas(cluster, 1, "orders", partition);
+            }
+            assertThat(admin(cluster, "consume orders --until-end --group g").lines())
+                    .contains("new0", "new1", "new2", "new3", "new4");
+            ProcessCluster.await(
+                    "the cluster is healthy",
+                    () -> cluster.administer("cluster", "status").exitCode() == 0);
+        }
+    }
+
+    @Test
+    @Tag("soak")
+    void routesQueuesAndGroupsMissNoNewRecordsWhenLogsEndAtDifferentTimes(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 1)) {
+            cluster.startAll();
+            admin(cluster, "topic create source --partitions 1 --config deduplication.window.ms=600000");
+            admin(cluster, "topic create target --partitions 1");
+            admin(cluster, "route create copy --from source --to target --from-beginning");
+            assertDelivered(cluster, "", "kept");
+            cluster.stop(1);
+            List<Path> stale = List.of(replicaOf(cluster, 1, "source"), replicaOf(cluster, 1, "__routes"));
+            for (Path log : stale) {
+                Path copy = Files.createDirectory(directory.resolve(log.getFileName()));
+                for (String file : FileStorage.in(log).list()) {
+                    Files.copy(log.resolve(file), copy.resolve(file));
+                }
+            }
+            cluster.startAll();
+            assertDelivered(cluster, " --delay 1s", "lost");
+            assertDelivered(cluster, "", "also lost");
+            cluster.stop(1);
+            for (Path log : stale) {
+                FileStorage.move(directory.resolve(log.getFileName()), log);
+            }
+
+            for (int recovery = 1; recovery <= 2; recovery++) {
+                recover(cluster, "--partition source,__routes,__scheduler,__scheduler_payloads,__shares,__groups", 1);
+                cluster.startAll();
+                assertDelivered(cluster, "", "new" + recovery);
+                assertDelivered(cluster, " --delay 1s", "delayed" + recovery);
+                cluster.stop(1);
+            }
+        }
+    }
+
+    private static void assertDelivered(ProcessCluster cluster, String options, String value) throws IOException {
+        produce(cluster, "source" + options, value);
+        ProcessCluster.await(value + " is routed", () -> admin(cluster, "consume target --until-end")
+                .contains(value));
+        assertThat(admin(cluster, "consume source --group g --until-end")).isEqualTo(value + "\n");
+        assertThat(admin(cluster, "queue consume source --group q -n 1")).isEqualTo(value + "\n");
+    }
+
+    /** Applies the first survivor's dry run on all survivors, and returns its output. */
+    private static String recover(ProcessCluster cluster, String options, int... survivors) throws Exception {
+        String command = "recover " + options + " --data-dir ";
+        String plan = tool(cluster, command + cluster.dataOf(survivors[0])).strip();
+        for (int id : survivors) {
+            tool(cluster, command + cluster.dataOf(id) + plan.substring(plan.lastIndexOf(" --confirm")));
+        }
+        return plan;
+    }
+
+    private static void assertFenced(ProcessCluster cluster, int id) throws Exception {
+        assertThat(ProcessCluster.awaitExit(cluster.process(id).orElseThrow()))
+                .as(cluster.log(id))
+                .isEqualTo(2);
+        assertThat(cluster.log(id)).contains("this data directory is fenced");
+    }
+
+    private static void awaitReplicas(ProcessCluster cluster, int broker, String topic, int partition) {
+        awaitThreeVoters(cluster, broker, "/api/v1/topics/" + topic + "/partitions/" + partition);
+    }
+
+    private static void awaitThreeVoters(ProcessCluster cluster, int broker, String path) {
+        ProcessCluster.await(
+                path + " has two voting followers without lag",
+                () -> cluster.page(broker, path).stream()
+                                .flatMap(page ->
+                                        StreamSupport.stream(page.path("peers").spliterator(), false))
+                                .filter(peer -> peer.path("voter").asBoolean()
+                                        && peer.path("lagEntries").asLong(-1) == 0)
+                                .count()
+                        == 2);
+    }
+
+    private static Path replicaOf(ProcessCluster cluster, int id, String topic) throws IOException {
+        try (Stream<Path> replicas = Files.list(cluster.dataOf(id).resolve("replicas"))) {
+            return replicas.filter(path -> path.getFileName().toString().startsWith(topic))
+                    .findFirst()
+                    .orElseThrow();
+        }
+    }
+
+    private static void produce(ProcessCluster cluster, String arguments, String lines) throws IOException {
+        admin(cluster, "produce " + arguments + " --file " + cluster.write(lines));
+    }
+
+    private static String admin(ProcessCluster cluster, String command) {
+        return outputOf(cluster.administer(command.split(" ", -1)));
+    }
+
+    private static String tool(ProcessCluster cluster, String command) throws Exception {
+        return outputOf(cluster.run(command.split(" ", -1)));
+    }
+
+    private static String outputOf(Result result) {
+        assertThat(result.exitCode()).as(result.err()).isZero();
+        return result.out();
+    }
+}
