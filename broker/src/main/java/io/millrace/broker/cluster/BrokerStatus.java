@@ -56,7 +56,8 @@ record BrokerStatus(
     String fencingMessage() {
         return "this data directory is fenced: 'millrace recover' has replaced its cluster with "
                 + clusterId().orElseThrow() + ", according to broker " + brokerId + " at " + http
-                + ". Move the directory away and start with an empty one; see docs/guides/recovery.md";
+                + ". If this broker is a survivor in that plan, run 'millrace recover --confirm' here too."
+ + " Otherwise move the directory away, keep it, and start with an empty one; see docs/guides/recovery.md";
     }
 
     /** Returns the ids of the available members, or an empty set if this broker is not one of them. */

@@ -197,7 +197,7 @@ final class RecoverCommand implements Callable<Integer> {
                 """
 
                 The survivors cannot know how much the lost brokers had acknowledged. In addition:
-                - Records that were never acknowledged may become visible.
+                - Records that were never acknowledged may become visible, in place of acknowledged ones.
                 - Recent transactions may not be atomic, and aborted records may become visible.
                 - Groups, queues, routes and the scheduler may repeat recent work.""");
     }
@@ -208,7 +208,7 @@ final class RecoverCommand implements Callable<Integer> {
         }
         OfflineLog.Summary log = partition.log();
         String loss = partition.action() == Action.EMPTY
-                ? "has no intact replica: ALL records are lost"
+                ? "has no intact replica: ALL records are lost, and its groups, queues and routes must be reset"
                 : "from broker " + partition.source().brokerId() + ": any records from offset " + log.endOffset()
                         + " on are lost"
                         + (log.newestMillis() > 0

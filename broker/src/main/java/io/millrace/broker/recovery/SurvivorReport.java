@@ -1,5 +1,7 @@
 package io.millrace.broker.recovery;
 
+import java.nio.file.Files;
+import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.quorum.MetadataReplica;
@@ -20,7 +22,7 @@ import java.util.TreeSet;
  *
  * @param metadata the snapshot of the metadata after all local entries; empty if that log is not in {@code logs}
  * @param logs the intact logs that have entries, by group name
- * @param damaged the group names of the logs that are corrupt or incomplete
+ * @param damaged the directory names of the logs that are corrupt, incomplete or quarantined
  */
 record SurvivorReport(
         int brokerId,
@@ -61,7 +63,11 @@ record SurvivorReport(
                 damaged.add(group);
             }
         }
-        return new SurvivorReport(directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged);
+        // A quarantined log may be the last copy, and the broker deletes it when its partition moves.
+try (var quarantined = Files.newDirectoryStream(directory.replicas(), "*" + Disk.QUARANTINE_SUFFIX)) {
+    quarantined.forEach(path -> damaged.add(path.getFileName().toString()));
+}
+return new SurvivorReport(directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged);
     }
 
     /** Returns the summary of a log that is in {@link #logs}. */

@@ -185,6 +185,16 @@ class OfflineToolsTest {
     }
 
     @Test
+    void quarantinedLogIsSetAside() throws IOException {
+        Path quarantined = Files.move(replica(1, ORDERS), replica(1, ORDERS + ".damaged"));
+
+        run(0, confirmed(recover(1, "--all")) + " --allow-empty");
+
+        assertThat(quarantined).doesNotExist();
+        assertThat(files().values()).anyMatch(content -> content.contains("second"));
+    }
+
+@Test
     void unsafeRequestsAreRefused() throws IOException {
         assertThat(run(1, recover(5, "--all"))).contains("not the registered one");
         assertThat(run(1, recover(1, "--partition orders:1"))).contains("no topic or partition [orders:1]");
