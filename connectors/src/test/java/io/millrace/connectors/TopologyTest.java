@@ -22,7 +22,7 @@ class TopologyTest extends StreamTestBase {
 
     /** Starts an instance that concatenates the values of each key in windows with a grace period of 5 ms. */
     @SuppressWarnings("NullAway") // It loses the key's annotation when it infers the type of a function.
-private DrainingControl<Done> start(long windowMillis) {
+    private DrainingControl<Done> start(long windowMillis) {
         Topology topology = new Topology(group);
         topology.stream(input, Serdes.string(), (topic, data) -> data.toUtf8().substring(0, 1))
                 .aggregate(

@@ -57,7 +57,7 @@ record BrokerStatus(
         return "this data directory is fenced: 'millrace recover' has replaced its cluster with "
                 + clusterId().orElseThrow() + ", according to broker " + brokerId + " at " + http
                 + ". If this broker is a survivor in that plan, run 'millrace recover --confirm' here too."
- + " Otherwise move the directory away, keep it, and start with an empty one; see docs/guides/recovery.md";
+                + " Otherwise move the directory away, keep it, and start with an empty one; see docs/guides/recovery.md";
     }
 
     /** Returns the ids of the available members, or an empty set if this broker is not one of them. */

@@ -1,15 +1,15 @@
 package io.millrace.broker.recovery;
 
-import java.nio.file.Files;
-import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataStateMachine;
+import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
@@ -64,10 +64,10 @@ record SurvivorReport(
             }
         }
         // A quarantined log may be the last copy, and the broker deletes it when its partition moves.
-try (var quarantined = Files.newDirectoryStream(directory.replicas(), "*" + Disk.QUARANTINE_SUFFIX)) {
-    quarantined.forEach(path -> damaged.add(path.getFileName().toString()));
-}
-return new SurvivorReport(directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged);
+        try (var quarantined = Files.newDirectoryStream(directory.replicas(), "*" + Disk.QUARANTINE_SUFFIX)) {
+            quarantined.forEach(path -> damaged.add(path.getFileName().toString()));
+        }
+        return new SurvivorReport(directory.brokerId(), directory.directoryId(), cluster, metadata, logs, damaged);
     }
 
     /** Returns the summary of a log that is in {@link #logs}. */

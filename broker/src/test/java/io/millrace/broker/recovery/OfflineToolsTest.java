@@ -194,7 +194,7 @@ class OfflineToolsTest {
         assertThat(files().values()).anyMatch(content -> content.contains("second"));
     }
 
-@Test
+    @Test
     void unsafeRequestsAreRefused() throws IOException {
         assertThat(run(1, recover(5, "--all"))).contains("not the registered one");
         assertThat(run(1, recover(1, "--partition orders:1"))).contains("no topic or partition [orders:1]");
