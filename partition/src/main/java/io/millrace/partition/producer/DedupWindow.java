@@ -117,7 +117,7 @@ final class DedupWindow {
             proposed.remove(hash, end);
             add(hash, atMillis);
         }
-        uncommitted.add(new Mark(index, end, atMillis));
+        mark(index, atMillis);
     }
 
     /** Applies an entry whose records have no hashes. They count toward the window size but never match. */
@@ -136,7 +136,12 @@ final class DedupWindow {
                 add(UNKNOWN, atMillis);
             }
         }
-        uncommitted.add(new Mark(index, end, atMillis));
+        mark(index, atMillis);
+    }
+
+    /** The end of an empty window is not recorded, because a truncation can leave it beyond the end of the log. */
+    private void mark(long index, long atMillis) {
+        uncommitted.add(new Mark(index, first == end ? 0 : end, atMillis));
     }
 
     private void requireEnd(long baseOffset) {

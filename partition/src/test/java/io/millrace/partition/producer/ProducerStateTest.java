@@ -15,6 +15,7 @@ import java.util.Random;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import org.junit.jupiter.api.Test;
 
 class ProducerStateTest {
     private static final Optional<DedupBounds> LARGE = Optional.of(new DedupBounds(1_000, 1_000));
@@ -373,5 +374,19 @@ class ProducerStateTest {
                 .reduce((earlier, later) -> later)
                 .filter(record ->
                         now - record.millis() <= bounds.millis() && log.size() - record.offset() <= bounds.records());
+    }
+
+    @Test
+    void windowWorksAfterAnImportedGapIsTruncated() {
+        DedupWindow window = new DedupWindow(new DedupBounds(1_000, 100));
+        ContentHash hash = new ContentHash(1, 2);
+        window.onAppendedUnhashed(1, 1_000, 0);
+        window.onTruncated(1);
+
+        window.onAppended(1, 0, 0, List.of());
+        window.onAppended(2, 0, 0, List.of(hash));
+        window.onCommitted(2);
+
+        assertThat(window.find(hash, 1, 0)).hasValue(0);
     }
 }
