@@ -202,4 +202,15 @@ class MigrationTest {
         assertThat(mirror("--topics overtaken --skip-deleted --cutover")).startsWith("0 ");
         assertThat(read(target, "overtaken")).map(StoredRecord::offset).containsExactly(0L, 2L);
     }
+
+    @Test
+    void cutoverFailsIfOnlyTheSourceHasRecordsThatAGroupHasNotRead() throws InterruptedException {
+        startCopy("unread");
+        commit(source, "unread", 0);
+        target.admin().deleteRecords("unread", 0, 1);
+
+        assertThat(mirror("--topics unread --cutover")).startsWith("1 ").contains("group 'unread' has not read");
+        commit(source, "unread", 1);
+        assertThat(mirror("--topics unread --cutover")).startsWith("0 ");
+    }
 }

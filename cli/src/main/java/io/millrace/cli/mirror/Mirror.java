@@ -183,9 +183,7 @@ final class Mirror implements AutoCloseable {
 
     /** Copies the offsets, but never beyond the copied records. */
     private void copyGroups() {
-        for (String group : source.groups().stream()
-                .filter(options.groups.asMatchPredicate())
-                .toList()) {
+        for (String group : selectedGroups()) {
             var offsets = source.committed(group).entrySet().stream()
                     .filter(entry -> positions.containsKey(entry.getKey()))
                     .collect(Collectors.toMap(
@@ -244,8 +242,35 @@ final class Mirror implements AutoCloseable {
         refresh();
         copyGroups();
         checkSourceIsIdle(ends);
+        if (!options.skipDeleted) {
+            checkUnreadRecordsRemain();
+        }
         topics.values().forEach(copies::finish);
         console.report("all partitions match; the clients can now use the target\n");
+    }
+
+    /** The copy has other segments and sizes, so its retention can delete records that the source still has. */
+    private void checkUnreadRecordsRemain() {
+        Map<TopicPartition, Long> starts = source.startOffsets(positions.keySet());
+        for (String group : selectedGroups()) {
+            source.committed(group).forEach((partition, committed) -> {
+                if (!starts.containsKey(partition)) {
+                    return;
+                }
+                long from = Math.max(committed.offset(), starts.get(partition));
+                source.read(partition, from, targetStart(partition), unread -> {
+                    throw new CliException("the target has deleted offset " + unread.offset() + " of " + partition
+                            + ", which group '" + group
+                            + "' has not read. Let the group catch up in the source, or use --skip-deleted");
+                });
+            });
+        }
+    }
+
+    private List<String> selectedGroups() {
+        return source.groups().stream()
+                .filter(options.groups.asMatchPredicate())
+                .toList();
     }
 
     private void checkSourceIsIdle(Map<TopicPartition, Long> ends) {
