@@ -153,11 +153,15 @@ class BackupTest {
         }
         from.security().createUser("alice", "her password");
         cli(source, 0, "acl add --principal alice --producer --topic in");
+        cli(source, 0, "acl add --principal mallory --deny --operation read --topic in");
         cli(source, 0, "quota set alice --connections 7");
         cli(source, 0, "quota set bob --connections 7");
         cli(target, 0, "quota set bob --connections 9");
         create();
         String afterBackup = schedule(from);
+
+        restore(1, "--replication-factor 9");
+        assertThat(cli(target, 0, "acl list")).contains("mallory").doesNotContain("alice");
 
         assertThat(restore(0, "")).contains("kept the existing user admin", "kept the existing quota of User:bob");
 
@@ -177,6 +181,21 @@ class BackupTest {
                 .extracting(it -> it.connections().orElse(0))
                 .containsExactly(7, 9);
         send(target.client(new Credentials.Password("alice", "her password")), record("in", "allowed"));
+    }
+
+    @Test
+    void scheduledMessageIsRestoredAlthoughItsTopicHasBecomeStricter() {
+        from.admin().createTopic("strict", 1, 1);
+        String id = from.scheduler()
+                .schedule(record("strict", "a"), Duration.ofHours(1))
+                .join()
+                .id();
+        from.admin().alterTopic("strict", Map.of("max.message.bytes", "1"), List.of());
+        create();
+
+        restore(0, "--topic strict");
+
+        assertThat(to.scheduler().describe(id, true)).isEqualTo(from.scheduler().describe(id, true));
     }
 
     @Test

@@ -13,6 +13,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AclBinding;
 import io.millrace.protocol.v1.StateEntry;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -125,6 +126,7 @@ final class RestoreRun {
         int brokers = (int) admin.listBrokers().stream()
                 .filter(broker -> !broker.draining())
                 .count();
+        forEachEntry(state, this::importDenyRules);
         List<String> created = new ArrayList<>();
         try {
             for (SavedTopic topic : topics) {
@@ -145,6 +147,17 @@ final class RestoreRun {
                         + String.join(", ", created));
             }
             throw e;
+        }
+    }
+
+    /** These precede the records, which the cluster's own ALLOW rules would otherwise expose during the restore. */
+    private void importDenyRules(StateEntry entry) {
+        StateEntry.Builder denials = StateEntry.newBuilder();
+        entry.getAcls().getAclsList().stream()
+                .filter(rule -> rule.getPermission() == AclBinding.Permission.DENY)
+                .forEach(rule -> denials.getAclsBuilder().addAcls(rule));
+        if (denials.hasAcls()) {
+            importEntry(denials.build());
         }
     }
 

@@ -22,6 +22,7 @@ import io.millrace.protocol.v1.Record;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntSupplier;
@@ -46,6 +47,16 @@ public final class ScheduleValidator {
     }
 
     List<SchedulerClient.Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
+        return validate(topic, TopicSettings.of(topic.settings()), messages);
+    }
+
+    /** Ignores the topic's rules, which may have changed since the message was accepted. Its delivery applies them. */
+    SchedulerClient.Submission validateRestored(TopicMetadata topic, DelayedMessage message) {
+        return validate(topic, TopicSettings.of(Map.of()), List.of(message)).get(0);
+    }
+
+    private List<SchedulerClient.Submission> validate(
+            TopicMetadata topic, TopicSettings settings, List<DelayedMessage> messages) {
         check(!topic.hasInternalName(), "topic", "clients cannot write to internal topics");
         checkRange("the number of messages", messages.size(), 1, MESSAGES_MAX);
         long totalBytes = messages.stream()
@@ -54,7 +65,6 @@ public final class ScheduleValidator {
         if (totalBytes > requestBytesMax) {
             throw new ApiError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
         }
-        TopicSettings settings = TopicSettings.of(topic.settings());
         int bytesMax =
                 Math.min(messageBytesMax.getAsInt(), settings.messageBytesMax().orElse(Integer.MAX_VALUE));
         int keylessPartition = ThreadLocalRandom.current().nextInt(topic.partitionCount());

@@ -233,9 +233,7 @@ public final class SchedulerApi {
                     .setRecord(message.getRecord())
                     .setPartition(message.getPartition())
                     .setDeliverAtMillis(message.getDeliverAtMillis());
-            byId.put(
-                    id,
-                    validator.validate(topic, List.of(delayed.build())).get(0).restoredAs(id));
+            byId.put(id, validator.validateRestored(topic, delayed.build()).restoredAs(id));
         }
         UUID key = ScheduleValidator.requestKey(
                 topic, "import-" + byId.keySet().iterator().next(), messages.get(0));
