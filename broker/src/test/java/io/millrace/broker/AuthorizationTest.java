@@ -717,4 +717,12 @@ class AuthorizationTest {
         assertThat(alice.send("Produce", fill("{'topic':'$T','preserveOffsets':true}")))
                 .contains(DENIED, "ALTER");
     }
+
+    @Test
+    void importAlsoNeedsTheRightToChangeTheSettingsThatItBypasses() throws Exception {
+        grant(allow(WRITE, Resource.topic(topic)), allow(Operation.ALTER, Resource.topic(topic)));
+
+        assertThat(alice.send("Produce", fill("{'topic':'$T','preserveOffsets':true}")))
+                .contains(DENIED, "ALTER_CONFIGS");
+    }
 }

@@ -5,7 +5,8 @@ import java.util.List;
 
 /**
  * A writer of records that keep their offsets and timestamps, for migration and restore. It needs {@code READ},
- * {@code WRITE} and {@code ALTER} on a topic without deduplication. Its methods block. Thread-safe.
+ * {@code WRITE}, {@code ALTER} and {@code ALTER_CONFIGS} on a topic without deduplication.
+ * Its methods block. Thread-safe.
  */
 public interface PartitionImporter {
     /**

@@ -241,6 +241,8 @@ public final class ProduceApi {
         access.require(caller, Operation.WRITE, Resource.topic(request.getTopic()));
         if (request.getPreserveOffsets()) {
             access.require(caller, Operation.ALTER, Resource.topic(request.getTopic()));
+            // An import bypasses the topic's settings. A future timestamp, for example, stops its retention.
+            access.require(caller, Operation.ALTER_CONFIGS, Resource.topic(request.getTopic()));
         }
     }
 
