@@ -114,7 +114,7 @@ final class Mirror implements AutoCloseable {
     }
 
     private void skip(TopicPartition partition, long position, long start, boolean hasRecords) {
-        if (hasRecords) {
+        if (position > 0) {
             String loss = "the source has deleted offsets " + position + " to " + (start - 1) + " of " + partition
                     + " before they were copied";
             if (!options.skipDeleted) {
