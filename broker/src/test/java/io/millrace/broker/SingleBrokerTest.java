@@ -438,7 +438,7 @@ class SingleBrokerTest extends SingleBrokerTestBase {
         assertThat(broker.http("/api/v1/topics").body()).contains(topic);
         assertThat(broker.http("/api/v1/brokers").body()).contains("\"alive\" : true");
         assertThat(broker.http("/api/v1/controller").body()).contains("ACTIVE");
-        for (String nowhere : List.of("/", "/nonsense", "/api/v1/nonsense")) {
+        for (String nowhere : List.of("/console", "/nonsense", "/api/v1/nonsense")) {
             assertThat(broker.http(nowhere).statusCode()).isEqualTo(404);
             assertThat(broker.http(nowhere).body()).contains("NOT_FOUND");
         }

@@ -43,13 +43,35 @@ class ReactiveStreamsTckTest extends StreamTestBase {
         for (Method rule : PublisherVerification.class.getMethods()) {
             if (rule.getName().matches("(required|stochastic)_.*")) {
                 sources.forEach((name, source) -> {
-                    Future<?> result = threads.submit(() -> rule.invoke(verification(source)));
-                    tests.add(DynamicTest.dynamicTest(name + " " + rule.getName(), result::get));
+                    String title = name + " " + rule.getName();
+                    if (rule.getName().contains("spec313")) {
+                        tests.add(DynamicTest.dynamicTest(title, () -> verifyReferencesAreDropped(source, 100)));
+                    } else {
+                        Future<?> result = threads.submit(() -> rule.invoke(verification(source, 0)));
+                        tests.add(0, DynamicTest.dynamicTest(title, result::get));
+                    }
                 });
             }
         }
         assertThat(tests).hasSizeGreaterThan(80);
         return tests;
+    }
+
+    /**
+     * The TCK allows only 100 ms after its garbage collection, which another test's collection can use up. This rule
+     * therefore runs last and alone. It says "eventually", so the wait grows; a leak fails every attempt.
+     */
+    private void verifyReferencesAreDropped(
+            Function<SourceSettings<String, String>, Source<?, Control>> source, long waitMillis) throws Throwable {
+        try {
+            verification(source, waitMillis)
+                    .required_spec313_cancelMustMakeThePublisherEventuallyDropAllReferencesToTheSubscriber();
+        } catch (AssertionError e) {
+            if (waitMillis > 5_000) {
+                throw e;
+            }
+            verifyReferencesAreDropped(source, 2 * waitMillis);
+        }
     }
 
     @AfterEach
@@ -59,8 +81,8 @@ class ReactiveStreamsTckTest extends StreamTestBase {
     }
 
     private PublisherVerification<Object> verification(
-            Function<SourceSettings<String, String>, Source<?, Control>> source) {
-        return new PublisherVerification<>(new TestEnvironment(30_000, 100, 50), 5_000) {
+            Function<SourceSettings<String, String>, Source<?, Control>> source, long collectAfterMillis) {
+        return new PublisherVerification<>(new TestEnvironment(30_000, 100, 50), collectAfterMillis) {
             @Override
             public Publisher<Object> createPublisher(long elements) {
                 return publish(source.apply(settings.withGroup(newName())).take(elements)); // A topic has no end.

@@ -204,7 +204,7 @@ class ReplicaSerializerTest {
                 .toList();
         assertThat(String.join(" ", manifests))
                 .isEqualTo(
-                        "O p pw rp4 ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx P");
+                        "O p pw pi rp4 ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx P");
     }
 
     @Test
