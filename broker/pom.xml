@@ -14,8 +14,8 @@
   <description>The broker process: client API, consumer groups, HTTP management.</description>
 
   <properties>
-    <!-- Broker tests mostly wait. They run in two processes, because a class shares its broker in static fields. -->
-    <test.processes>2</test.processes>
+    <!-- Broker tests mostly wait. They run in 3 processes, because a class shares its broker in static fields. -->
+    <test.processes>3</test.processes>
   </properties>
 
   <dependencies>

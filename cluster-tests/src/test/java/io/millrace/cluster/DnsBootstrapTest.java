@@ -25,6 +25,7 @@ class DnsBootstrapTest {
      */
     @Test
     @EnabledOnOs(value = OS.LINUX, disabledReason = "other systems have only 127.0.0.1 on loopback")
+    @Tag("soak")
     void inconsistentDnsResultsBootstrapOneCluster(@TempDir Path directory) throws Exception {
         int port = ProcessCluster.freePorts(1)[0];
         try (NameServer dns = new NameServer();
