@@ -106,7 +106,8 @@ final class Chaos implements AutoCloseable {
         this.cluster = secure
                 ? ProcessCluster.secure(directory, BROKERS, settings)
                 : new ProcessCluster(directory, BROKERS, settings);
-        if (secure) {
+        // Fast TLS needs C2. In a short run at a low rate, as in CI, compiling costs more than it saves.
+        if (secure && !System.getenv().getOrDefault("MILLRACE_JAVA_OPTS", "").contains("TieredStopAtLevel")) {
             cluster.useOptimizingCompiler();
         }
         this.caFile = secure ? Optional.of(cluster.security().caFile()) : Optional.empty();
