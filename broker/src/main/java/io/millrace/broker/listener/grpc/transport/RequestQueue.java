@@ -54,7 +54,7 @@ final class RequestQueue {
 
     /** Returns a future that completes when {@link #take} may be called. */
     synchronized CompletableFuture<Void> whenReady() {
-        if (!messages.isEmpty() || ended || cancelled) {
+        if (isReady()) {
             return READY;
         }
         waiter = new CompletableFuture<>();
@@ -97,9 +97,16 @@ final class RequestQueue {
         return (int) returned;
     }
 
+    private synchronized boolean isReady() {
+        return !messages.isEmpty() || ended || cancelled;
+    }
+
     private void wakeConsumer() {
         CompletableFuture<Void> waiting;
         synchronized (this) {
+            if (!isReady()) {
+                return; // the consumer has already taken the new message, and waits for the next one
+            }
             waiting = waiter;
             waiter = null;
         }
