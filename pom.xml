@@ -6,7 +6,7 @@
 
   <groupId>io.millrace</groupId>
   <artifactId>millrace</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>1.0.0</version>
   <packaging>pom</packaging>
   <name>Millrace</name>
   <description>A distributed message queue on Akka: every partition is a Raft group.</description>
@@ -652,6 +652,8 @@
                 <outputDirectory>${project.build.directory}/lib</outputDirectory>
                 <includeScope>runtime</includeScope>
                 <overWriteSnapshots>true</overWriteSnapshots>
+                <!-- With a release version, this is what replaces the jar of a rebuilt module. -->
+                <overWriteIfNewer>true</overWriteIfNewer>
               </configuration>
             </execution>
           </executions>

@@ -1,8 +1,9 @@
 # See ../README.md for the installation.
 
+# No image is published. Build ../docker/Dockerfile, and push it to your own registry.
 image:
   repository: millrace
-  tag: latest
+  tag: "1.0.0"
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 

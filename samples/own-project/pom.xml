@@ -12,7 +12,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <millrace.version>0.1.0-SNAPSHOT</millrace.version>
+    <millrace.version>1.0.0</millrace.version>
   </properties>
 
   <dependencies>

@@ -8,7 +8,7 @@ import java.util.Objects;
 
 /** The version of this build. Maven writes it to a resource, so it is also available outside a jar. */
 public final class Version {
-    /** The Maven project version, for example {@code 0.1.0}. */
+    /** The Maven project version, for example {@code 1.0.0}. */
     public static final String TEXT = read();
 
     private Version() {}
