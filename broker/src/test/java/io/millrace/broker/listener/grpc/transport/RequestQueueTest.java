@@ -23,7 +23,17 @@ class RequestQueueTest {
         });
 
         int taken = 0;
-        while (queue.whenReady().thenApply(ready -> queue.take()).get().isPresent()) {
+        while (true) {
+            CompletableFuture<Boolean> next;
+            synchronized (queue) { // catches up while the producer is in the middle of a call
+                while (queue.take().isPresent()) {
+                    taken++;
+                }
+                next = queue.whenReady().thenApply(ready -> queue.take().isPresent());
+            }
+            if (!next.get()) {
+                break;
+            }
             taken++;
         }
 
