@@ -8,6 +8,7 @@ import io.millrace.cli.backup.Manifest.RestorePoint;
 import io.millrace.cli.backup.Manifest.StoredFile;
 import io.millrace.cli.support.CliException;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.Sha256;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.Closeable;
@@ -26,7 +27,6 @@ import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -110,7 +110,7 @@ final class BackupDirectory {
     }
 
     private static String headerOf(String json) {
-        return HEADER + HexFormat.of().formatHex(sha256().digest(json.getBytes(StandardCharsets.UTF_8)));
+        return HEADER + HexFormat.of().formatHex(Sha256.newDigest().digest(json.getBytes(StandardCharsets.UTF_8)));
     }
 
     StoredFile write(RestorePoint point) throws IOException {
@@ -142,7 +142,7 @@ final class BackupDirectory {
 
     void verify(StoredFile file) throws IOException {
         Path path = pathOf(file);
-        MessageDigest digest = sha256();
+        MessageDigest digest = Sha256.newDigest();
         if (Files.notExists(path)) {
             throw damaged(path, "is missing");
         }
@@ -175,7 +175,7 @@ final class BackupDirectory {
     final class Output implements Closeable {
         final OutputStream stream;
         private final TemporaryFile file;
-        private final MessageDigest digest = sha256();
+        private final MessageDigest digest = Sha256.newDigest();
         private final FastGzip gzip;
 
         private Output(TemporaryFile file) throws IOException {
@@ -249,13 +249,5 @@ final class BackupDirectory {
 
     private static FileAttribute<?> permissions(String text) {
         return PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(text));
-    }
-
-    private static MessageDigest sha256() {
-        try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JVM has SHA-256", e);
-        }
     }
 }

@@ -1,10 +1,10 @@
 package io.millrace.cli.mirror;
 
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.Sha256;
 import io.millrace.protocol.record.StoredRecord;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Locale;
 import java.util.LongSummaryStatistics;
 import java.util.NavigableMap;
@@ -25,7 +25,7 @@ record RangeChecksum(long records, long sum) {
     }
 
     static RangeChecksum ofAll(Range range, boolean withTimestamps) {
-        MessageDigest digest = sha256();
+        MessageDigest digest = Sha256.newDigest();
         LongSummaryStatistics hashes = new LongSummaryStatistics();
         range.forEach(record -> hashes.accept(hash(digest, record, withTimestamps)));
         return new RangeChecksum(hashes.getCount(), hashes.getSum());
@@ -37,7 +37,7 @@ record RangeChecksum(long records, long sum) {
      * @param keysMax the most keys in memory; with more, the range is read once for each share of the keys
      */
     static RangeChecksum ofLatest(Range range, boolean withTimestamps, int keysMax) {
-        MessageDigest digest = sha256();
+        MessageDigest digest = Sha256.newDigest();
         RangeChecksum total = EMPTY;
         for (long[] bounds = {0, Long.MAX_VALUE}; ; bounds = new long[] {bounds[1] + 1, Long.MAX_VALUE}) {
             long[] share = bounds;
@@ -92,14 +92,6 @@ record RangeChecksum(long records, long sum) {
 
     private static long finish(MessageDigest digest) {
         return ByteBuffer.wrap(digest.digest()).getLong();
-    }
-
-    private static MessageDigest sha256() {
-        try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
     }
 
     @Override

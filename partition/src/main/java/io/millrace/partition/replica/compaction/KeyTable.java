@@ -1,9 +1,9 @@
 package io.millrace.partition.replica.compaction;
 
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.Sha256;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 
 /**
@@ -34,11 +34,7 @@ final class KeyTable {
         this.keysMax = keysMax;
         this.slots = new long[3 * (keysMax + keysMax / 3 + 1)];
         SALTS.nextBytes(salt);
-        try {
-            this.sha256 = MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java platform has SHA-256", e);
-        }
+        this.sha256 = Sha256.newDigest();
     }
 
     /** Records a key's latest offset. Returns false, and changes nothing, if the key is new and the table is full. */

@@ -3,13 +3,13 @@ package io.millrace.partition.replica.produce;
 import io.millrace.partition.producer.ContentHash;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.Sha256;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.RecordCursor;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +34,7 @@ public final class ContentHashes {
      * @param decompressedBytesMax the limit on the decompressed size of one batch
      */
     public static Payload of(Payload batches, int decompressedBytesMax) {
-        MessageDigest sha256 = sha256();
+        MessageDigest sha256 = Sha256.newDigest();
         ByteArrayOutputStream hashes = new ByteArrayOutputStream();
         for (RecordBatch batch : RecordBatches.iterate(bytesOf(batches))) {
             for (RecordCursor record = batch.cursor(decompressedBytesMax); record.next(); ) {
@@ -76,13 +76,5 @@ public final class ContentHashes {
 
     private static Bytes bytesOf(Payload payload) {
         return Bytes.wrap(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-    }
-
-    private static MessageDigest sha256() {
-        try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is not available", e);
-        }
     }
 }

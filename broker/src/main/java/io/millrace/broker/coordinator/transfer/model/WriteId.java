@@ -1,10 +1,9 @@
 package io.millrace.broker.coordinator.transfer.model;
 
 import io.millrace.protocol.Idempotence;
+import io.millrace.protocol.Sha256;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 
 /**
  * The identity of an internal write. A partition appends at most one batch for it.
@@ -29,13 +28,9 @@ public record WriteId(String writer, long number) {
 
     /** Returns the batch's producer id. The formula must never change, because retries span upgrades. */
     public long producerId() {
-        try {
-            byte[] hash = MessageDigest.getInstance("SHA-256")
-                    .digest(((number >> EPOCH_BITS) + ":" + writer).getBytes(StandardCharsets.UTF_8));
-            return Idempotence.INTERNAL_PRODUCER_ID_MIN | (ByteBuffer.wrap(hash).getLong() >>> 2);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        byte[] hash = Sha256.newDigest()
+                .digest(((number >> EPOCH_BITS) + ":" + writer).getBytes(StandardCharsets.UTF_8));
+        return Idempotence.INTERNAL_PRODUCER_ID_MIN | (ByteBuffer.wrap(hash).getLong() >>> 2);
     }
 
     /**
