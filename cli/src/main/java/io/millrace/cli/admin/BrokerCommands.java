@@ -90,9 +90,7 @@ public final class BrokerCommands implements Callable<Integer> {
 
         private static void write(JsonGenerator out, List<BrokerListing> brokers) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("brokers");
-            for (BrokerListing broker : brokers) {
-                out.writeStartObject();
+            Json.writeObjects(out, "brokers", brokers, broker -> {
                 out.writeNumberField("id", broker.id());
                 out.writeStringField("client", broker.address().toString());
                 out.writeBooleanField("alive", broker.alive());
@@ -103,9 +101,7 @@ public final class BrokerCommands implements Callable<Integer> {
                 out.writeNumberField("reassigning", broker.reassigning());
                 out.writeBooleanField("metadataVoter", broker.metadataVoter());
                 out.writeStringField("blockedReason", broker.blockedReason());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
     }

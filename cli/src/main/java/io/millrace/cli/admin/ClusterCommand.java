@@ -139,21 +139,13 @@ public final class ClusterCommand extends ClientCommand {
     private static void write(JsonGenerator out, ClusterDescription cluster) throws IOException {
         out.writeStartObject();
         out.writeStringField("clusterId", cluster.clusterId());
-        if (cluster.controllerId().isPresent()) {
-            out.writeNumberField("controllerId", cluster.controllerId().getAsInt());
-        } else {
-            out.writeNullField("controllerId");
-        }
-        out.writeArrayFieldStart("brokers");
-        for (BrokerDescription broker : cluster.brokers()) {
-            out.writeStartObject();
+        Json.writeOptional(out, "controllerId", cluster.controllerId());
+        Json.writeObjects(out, "brokers", cluster.brokers(), broker -> {
             out.writeNumberField("id", broker.id());
             out.writeStringField("client", broker.address().toString());
             out.writeStringField("http", broker.httpAddress());
             out.writeBooleanField("alive", broker.alive());
-            out.writeEndObject();
-        }
-        out.writeEndArray();
+        });
         out.writeEndObject();
     }
 }

@@ -1,6 +1,7 @@
 package io.millrace.cli.admin;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.client.admin.BrokerHealth;
 import io.millrace.client.admin.BrokerHealth.Affected;
@@ -249,23 +250,10 @@ final class ClusterStatus {
         out.writeStringField("clusterId", cluster.clusterId());
         out.writeStringField("at", at.toString());
         out.writeStringField("status", status().name());
-        out.writeFieldName("controllerId");
-        number(out, cluster.controllerId());
-        out.writeArrayFieldStart("brokers");
-        for (BrokerDescription broker : cluster.brokers()) {
-            write(out, broker);
-        }
-        out.writeEndArray();
-        out.writeArrayFieldStart("topics");
-        for (TopicDescription topic : topics) {
-            write(out, topic);
-        }
-        out.writeEndArray();
-        out.writeArrayFieldStart("problems");
-        for (Problem problem : problems) {
-            write(out, problem);
-        }
-        out.writeEndArray();
+        Json.writeOptional(out, "controllerId", cluster.controllerId());
+        Json.writeArray(out, "brokers", cluster.brokers(), broker -> write(out, broker));
+        Json.writeArray(out, "topics", topics, topic -> write(out, topic));
+        Json.writeArray(out, "problems", problems, problem -> write(out, problem));
         out.writeEndObject();
     }
 
@@ -297,20 +285,15 @@ final class ClusterStatus {
     private static void write(JsonGenerator out, TopicDescription topic) throws IOException {
         out.writeStartObject();
         out.writeStringField("name", topic.name());
-        out.writeArrayFieldStart("partitions");
-        for (TopicDescription.PartitionDescription partition : topic.partitions()) {
-            out.writeStartObject();
+        Json.writeObjects(out, "partitions", topic.partitions(), partition -> {
             out.writeNumberField("partition", partition.partition());
-            out.writeFieldName("leader");
-            number(out, partition.leader());
+            Json.writeOptional(out, "leader", partition.leader());
             out.writeFieldName("replicas");
             out.writeArray(
                     partition.replicas().stream().mapToInt(Integer::intValue).toArray(),
                     0,
                     partition.replicas().size());
-            out.writeEndObject();
-        }
-        out.writeEndArray();
+        });
         out.writeEndObject();
     }
 
@@ -321,23 +304,11 @@ final class ClusterStatus {
         out.writeNumberField("count", problem.count());
         out.writeStringField("since", problem.since().toString());
         out.writeStringField("remedy", problem.remedy());
-        out.writeArrayFieldStart("affected");
-        for (Affected resource : problem.affected()) {
-            out.writeStartObject();
+        Json.writeObjects(out, "affected", problem.affected(), resource -> {
             out.writeStringField("subject", resource.subject());
             out.writeStringField("detail", resource.detail());
             out.writeStringField("since", resource.since().toString());
-            out.writeEndObject();
-        }
-        out.writeEndArray();
+        });
         out.writeEndObject();
-    }
-
-    private static void number(JsonGenerator out, OptionalInt number) throws IOException {
-        if (number.isPresent()) {
-            out.writeNumber(number.getAsInt());
-        } else {
-            out.writeNull();
-        }
     }
 }

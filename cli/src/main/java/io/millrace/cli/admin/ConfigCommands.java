@@ -128,17 +128,13 @@ final class ConfigCommands implements Runnable {
             out.writeStartObject();
             if (singleBroker) {
                 out.writeNumberField("brokerId", config.brokerId());
-                out.writeArrayFieldStart("settings");
-                for (BrokerConfig.Setting setting : config.settings()) {
-                    out.writeStartObject();
+                Json.writeObjects(out, "settings", config.settings(), setting -> {
                     out.writeStringField("key", setting.key());
                     out.writeStringField("value", setting.value());
                     out.writeStringField("origin", setting.source());
                     out.writeStringField("location", setting.location());
                     out.writeBooleanField("live", setting.dynamic());
-                    out.writeEndObject();
-                }
-                out.writeEndArray();
+                });
             } else {
                 out.writeObjectFieldStart("overrides");
                 for (var overrides : config.overrides().entrySet()) {

@@ -10,7 +10,6 @@ import io.millrace.cli.support.Table;
 import io.millrace.client.common.HostPort;
 import java.io.IOException;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -189,17 +188,13 @@ public final class ContextCommands implements Runnable {
 
         private static void write(JsonGenerator out, Contexts contexts) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("contexts");
-            for (Map.Entry<String, List<HostPort>> context : contexts.all().entrySet()) {
-                out.writeStartObject();
+            Json.writeObjects(out, "contexts", contexts.all().entrySet(), context -> {
                 out.writeStringField("name", context.getKey());
                 out.writeBooleanField("current", isCurrent(contexts, context.getKey()));
                 out.writeStringField("bootstrapServers", Contexts.format(context.getValue()));
                 out.writeBooleanField(
                         "tls", contexts.securityOf(context.getKey()).usesTls());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
     }

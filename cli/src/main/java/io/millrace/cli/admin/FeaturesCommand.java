@@ -45,15 +45,11 @@ final class FeaturesCommand extends ClientCommand {
     private static void write(JsonGenerator out, FeatureDescription features) throws IOException {
         out.writeStartObject();
         out.writeNumberField("featureLevel", features.level());
-        out.writeArrayFieldStart("brokers");
-        for (FeatureDescription.SupportedLevels broker : features.brokers()) {
-            out.writeStartObject();
+        Json.writeObjects(out, "brokers", features.brokers(), broker -> {
             out.writeNumberField("brokerId", broker.brokerId());
             out.writeNumberField("levelMin", broker.min());
             out.writeNumberField("levelMax", broker.max());
-            out.writeEndObject();
-        }
-        out.writeEndArray();
+        });
         out.writeEndObject();
     }
 

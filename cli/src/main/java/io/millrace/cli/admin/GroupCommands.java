@@ -85,16 +85,12 @@ public final class GroupCommands implements Runnable {
 
         private static void write(JsonGenerator out, List<GroupListing> groups) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("groups");
-            for (GroupListing group : groups) {
-                out.writeStartObject();
+            Json.writeObjects(out, "groups", groups, group -> {
                 out.writeStringField("group", group.groupId());
                 out.writeStringField("state", group.state());
                 out.writeNumberField("members", group.members());
                 out.writeStringField("protocol", group.protocol());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
     }
@@ -178,31 +174,23 @@ public final class GroupCommands implements Runnable {
             out.writeStringField("protocol", group.protocol());
             out.writeNumberField("epoch", group.epoch());
             out.writeStringField("assignor", group.assignor());
-            out.writeArrayFieldStart("members");
-            for (MemberDescription member : group.members()) {
-                out.writeStartObject();
+            Json.writeObjects(out, "members", group.members(), member -> {
                 out.writeStringField("memberId", member.memberId());
                 out.writeStringField("instanceId", member.instanceId());
                 out.writeStringField("rack", member.rack());
                 write(out, "assignment", member.assignment());
                 write(out, "revoking", member.revoking());
                 out.writeBooleanField("temporarilyLeft", member.disconnected());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
-            out.writeArrayFieldStart("partitions");
-            for (PartitionProgress partition : group.partitions()) {
-                out.writeStartObject();
+            });
+            Json.writeObjects(out, "partitions", group.partitions(), partition -> {
                 out.writeStringField("topic", partition.partition().topic());
                 out.writeNumberField("partition", partition.partition().partition());
-                GroupCommands.write(out, "committedOffset", partition.committedOffset());
-                GroupCommands.write(out, "latestOffset", partition.endOffset());
-                GroupCommands.write(out, "lag", partition.lag());
+                Json.writeOptional(out, "committedOffset", partition.committedOffset());
+                Json.writeOptional(out, "latestOffset", partition.endOffset());
+                Json.writeOptional(out, "lag", partition.lag());
                 out.writeStringField("metadata", partition.metadata());
                 write(out, "memberId", partition.memberId());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
 
@@ -215,11 +203,7 @@ public final class GroupCommands implements Runnable {
         }
 
         private static void write(JsonGenerator out, String name, List<TopicPartition> partitions) throws IOException {
-            out.writeArrayFieldStart(name);
-            for (TopicPartition partition : partitions) {
-                out.writeString(partition.toString());
-            }
-            out.writeEndArray();
+            Json.writeArray(out, name, partitions, partition -> out.writeString(partition.toString()));
         }
     }
 
@@ -353,13 +337,5 @@ public final class GroupCommands implements Runnable {
 
     private static String orPlaceholder(OptionalLong value) {
         return value.isPresent() ? Long.toString(value.getAsLong()) : UNKNOWN;
-    }
-
-    private static void write(JsonGenerator out, String name, OptionalLong value) throws IOException {
-        if (value.isPresent()) {
-            out.writeNumberField(name, value.getAsLong());
-        } else {
-            out.writeNullField(name);
-        }
     }
 }

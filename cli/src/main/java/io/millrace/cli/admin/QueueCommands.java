@@ -57,15 +57,11 @@ public final class QueueCommands extends CommandGroup {
 
         private static void write(JsonGenerator out, List<ShareGroupListing> groups) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("groups");
-            for (ShareGroupListing group : groups) {
-                out.writeStartObject();
+            Json.writeObjects(out, "groups", groups, group -> {
                 out.writeStringField("group", group.name());
                 out.writeNumberField("members", group.members());
                 out.writeBooleanField("paused", group.paused());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
     }
@@ -130,23 +126,13 @@ public final class QueueCommands extends CommandGroup {
                 out.writeStringField(setting.getKey(), setting.getValue());
             }
             out.writeEndObject();
-            out.writeArrayFieldStart("members");
-            for (ShareGroupDescription.Member member : group.members()) {
-                out.writeStartObject();
+            Json.writeObjects(out, "members", group.members(), member -> {
                 out.writeStringField("memberId", member.memberId());
                 out.writeStringField("clientId", member.clientId());
-                out.writeFieldName("topics");
-                out.writeArray(
-                        member.topics().toArray(String[]::new),
-                        0,
-                        member.topics().size());
+                Json.writeArray(out, "topics", member.topics(), out::writeString);
                 out.writeNumberField("leased", member.leased());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
-            out.writeArrayFieldStart("partitions");
-            for (ShareGroupDescription.Progress progress : group.partitions()) {
-                out.writeStartObject();
+            });
+            Json.writeObjects(out, "partitions", group.partitions(), progress -> {
                 out.writeStringField("topic", progress.partition().topic());
                 out.writeNumberField("partition", progress.partition().partition());
                 out.writeNumberField("startOffset", progress.startOffset());
@@ -155,9 +141,7 @@ public final class QueueCommands extends CommandGroup {
                 out.writeNumberField("delayed", progress.delayed());
                 out.writeNumberField("deadLettered", progress.deadLettered());
                 out.writeNumberField("lost", progress.lost());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
     }

@@ -99,11 +99,7 @@ public final class RouteCommands extends CommandGroup {
 
         private static void writeAll(JsonGenerator out, List<RouteDescription> routes) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("routes");
-            for (RouteDescription route : routes) {
-                write(out, route);
-            }
-            out.writeEndArray();
+            Json.writeArray(out, "routes", routes, route -> write(out, route));
             out.writeEndObject();
         }
     }
@@ -199,15 +195,11 @@ public final class RouteCommands extends CommandGroup {
         out.writeNumberField("rejectedRecords", route.rejectedRecords());
         out.writeNumberField("expiredRecords", route.expiredRecords());
         out.writeStringField("error", route.error());
-        out.writeArrayFieldStart("partitions");
-        for (RouteDescription.SourcePartition source : route.partitions()) {
-            out.writeStartObject();
+        Json.writeObjects(out, "partitions", route.partitions(), source -> {
             out.writeNumberField("partition", source.partition());
             out.writeNumberField("offset", source.offset());
             out.writeNumberField("lag", source.lag());
-            out.writeEndObject();
-        }
-        out.writeEndArray();
+        });
         out.writeEndObject();
     }
 }

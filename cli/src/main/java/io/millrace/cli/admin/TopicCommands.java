@@ -24,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -215,11 +214,7 @@ public final class TopicCommands implements Runnable {
 
         private static void writeAll(JsonGenerator out, List<TopicDescription> topics) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("topics");
-            for (TopicDescription topic : topics) {
-                write(out, topic);
-            }
-            out.writeEndArray();
+            Json.writeArray(out, "topics", topics, topic -> write(out, topic));
             out.writeEndObject();
         }
     }
@@ -482,50 +477,29 @@ public final class TopicCommands implements Runnable {
             out.writeStringField(setting.getKey(), setting.getValue());
         }
         out.writeEndObject();
-        out.writeArrayFieldStart("partitions");
-        for (PartitionDescription partition : topic.partitions()) {
-            write(out, partition);
-        }
-        out.writeEndArray();
+        Json.writeArray(out, "partitions", topic.partitions(), partition -> write(out, partition));
         Optional<HotPartition> hot = HotPartition.find(topic.partitions());
         if (hot.isPresent()) {
             out.writeNumberField("hotPartition", hot.get().partition());
         }
-        out.writeArrayFieldStart("warnings");
-        for (String warning : warnings(topic)) {
-            out.writeString(warning);
-        }
-        out.writeEndArray();
+        Json.writeArray(out, "warnings", warnings(topic), out::writeString);
         out.writeEndObject();
     }
 
     private static void write(JsonGenerator out, PartitionDescription partition) throws IOException {
         out.writeStartObject();
         out.writeNumberField("partition", partition.partition());
-        OptionalInt leader = partition.leader();
-        write(out, "leader", leader.isPresent() ? OptionalLong.of(leader.getAsInt()) : OptionalLong.empty());
+        Json.writeOptional(out, "leader", partition.leader());
         out.writeNumberField("leaderTerm", partition.leaderTerm());
         write(out, "replicas", partition.replicas());
         write(out, "inSyncReplicas", partition.inSyncReplicas());
-        write(out, "logStartOffset", partition.logStartOffset());
-        write(out, "highWatermark", partition.highWatermark());
-        write(out, "sizeBytes", partition.sizeBytes());
+        Json.writeOptional(out, "logStartOffset", partition.logStartOffset());
+        Json.writeOptional(out, "highWatermark", partition.highWatermark());
+        Json.writeOptional(out, "sizeBytes", partition.sizeBytes());
         out.writeEndObject();
     }
 
-    private static void write(JsonGenerator out, String name, OptionalLong value) throws IOException {
-        if (value.isPresent()) {
-            out.writeNumberField(name, value.getAsLong());
-        } else {
-            out.writeNullField(name);
-        }
-    }
-
     private static void write(JsonGenerator out, String name, List<Integer> ids) throws IOException {
-        out.writeArrayFieldStart(name);
-        for (int id : ids) {
-            out.writeNumber(id);
-        }
-        out.writeEndArray();
+        Json.writeArray(out, name, ids, id -> out.writeNumber(id));
     }
 }

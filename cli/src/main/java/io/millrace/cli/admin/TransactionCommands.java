@@ -9,7 +9,6 @@ import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.TransactionDescription;
-import io.millrace.protocol.TopicPartition;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -59,13 +58,9 @@ public final class TransactionCommands extends CommandGroup {
 
         private static void write(JsonGenerator out, List<TransactionDescription> transactions) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("transactions");
-            for (TransactionDescription transaction : transactions) {
-                out.writeStartObject();
+            Json.writeObjects(out, "transactions", transactions, transaction -> {
                 writeSummary(out, transaction);
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
     }
@@ -108,19 +103,11 @@ public final class TransactionCommands extends CommandGroup {
         private static void write(JsonGenerator out, TransactionDescription transaction) throws IOException {
             out.writeStartObject();
             writeSummary(out, transaction);
-            out.writeArrayFieldStart("partitions");
-            for (TopicPartition partition : transaction.partitions()) {
-                out.writeStartObject();
+            Json.writeObjects(out, "partitions", transaction.partitions(), partition -> {
                 out.writeStringField("topic", partition.topic());
                 out.writeNumberField("partition", partition.partition());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
-            out.writeArrayFieldStart("groups");
-            for (String group : transaction.groups()) {
-                out.writeString(group);
-            }
-            out.writeEndArray();
+            });
+            Json.writeArray(out, "groups", transaction.groups(), out::writeString);
             out.writeEndObject();
         }
     }

@@ -79,15 +79,11 @@ final class VoterCommands implements Callable<Integer> {
 
         private static void write(JsonGenerator out, QuorumDescription quorum) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("members");
-            for (Member member : quorum.members()) {
-                out.writeStartObject();
+            Json.writeObjects(out, "members", quorum.members(), member -> {
                 out.writeNumberField("brokerId", member.brokerId());
                 out.writeStringField("role", member.role().name());
                 out.writeBooleanField("alive", member.alive());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeNumberField("quorumSize", quorum.quorumSize());
             out.writeEndObject();
         }

@@ -99,9 +99,7 @@ public final class DeadLetterCommands extends CommandGroup {
 
         private static void write(JsonGenerator out, List<DeadLetter> letters) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("deadLetters");
-            for (DeadLetter letter : letters) {
-                out.writeStartObject();
+            Json.writeObjects(out, "deadLetters", letters, letter -> {
                 out.writeNumberField("partition", letter.record().partition());
                 out.writeNumberField("offset", letter.record().offset());
                 RecordFormat.writeJson(out, "key", letter.record().key());
@@ -109,9 +107,7 @@ public final class DeadLetterCommands extends CommandGroup {
                 out.writeNumberField("originalOffset", letter.originalOffset());
                 out.writeNumberField("retryCount", letter.retries());
                 out.writeStringField("failureReason", letter.reason());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         }
     }

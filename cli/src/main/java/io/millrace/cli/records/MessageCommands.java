@@ -15,7 +15,6 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.io.IOException;
 import java.time.Instant;
-import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
@@ -153,18 +152,18 @@ public final class MessageCommands extends CommandGroup {
             out.writeNumberField("term", message.term());
             out.writeStringField("transaction", message.transaction());
         }
-        writeObjects(out, "replicas", trace.replicas(), replica -> {
+        Json.writeObjects(out, "replicas", trace.replicas(), replica -> {
             out.writeNumberField("brokerId", replica.brokerId());
             out.writeBooleanField("leader", replica.leader());
             out.writeStringField("state", replica.state());
         });
-        writeObjects(out, "consumerGroups", trace.consumerGroups(), group -> {
+        Json.writeObjects(out, "consumerGroups", trace.consumerGroups(), group -> {
             out.writeStringField("group", group.group());
             out.writeBooleanField("passed", group.passed());
             out.writeNumberField("committedOffset", group.committedOffset());
             out.writeStringField("summary", group.summary());
         });
-        writeObjects(out, "shareGroups", trace.shareGroups(), group -> {
+        Json.writeObjects(out, "shareGroups", trace.shareGroups(), group -> {
             out.writeStringField("group", group.group());
             out.writeStringField("state", group.state());
             out.writeStringField("summary", group.summary());
@@ -176,25 +175,8 @@ public final class MessageCommands extends CommandGroup {
             writeOptional(out, "deadLetter", group.deadLetter());
             out.writeStringField("failureReason", group.failureReason());
         });
-        out.writeFieldName("warnings");
-        out.writeArray(
-                trace.warnings().toArray(String[]::new), 0, trace.warnings().size());
+        Json.writeArray(out, "warnings", trace.warnings(), out::writeString);
         out.writeEndObject();
-    }
-
-    private interface FieldWriter<T> {
-        void write(T item) throws IOException;
-    }
-
-    private static <T> void writeObjects(JsonGenerator out, String name, List<T> items, FieldWriter<T> fields)
-            throws IOException {
-        out.writeArrayFieldStart(name);
-        for (T item : items) {
-            out.writeStartObject();
-            fields.write(item);
-            out.writeEndObject();
-        }
-        out.writeEndArray();
     }
 
     private static void writeOptional(JsonGenerator out, String name, Optional<MessageTrace.Position> position)

@@ -75,11 +75,7 @@ public final class ScheduledCommands extends CommandGroup {
 
         private static void writeAll(JsonGenerator out, List<ScheduledMessage> messages) throws IOException {
             out.writeStartObject();
-            out.writeArrayFieldStart("messages");
-            for (ScheduledMessage message : messages) {
-                write(out, message);
-            }
-            out.writeEndArray();
+            Json.writeArray(out, "messages", messages, message -> write(out, message));
             out.writeEndObject();
         }
     }

@@ -112,14 +112,10 @@ public final class TrimCommand extends ClientCommand {
         return Json.line(out -> {
             out.writeStartObject();
             out.writeStringField("name", topic);
-            out.writeArrayFieldStart("partitions");
-            for (Map.Entry<Integer, Long> start : starts.entrySet()) {
-                out.writeStartObject();
+            Json.writeObjects(out, "partitions", starts.entrySet(), start -> {
                 out.writeNumberField("partition", start.getKey());
                 out.writeNumberField("logStartOffset", start.getValue());
-                out.writeEndObject();
-            }
-            out.writeEndArray();
+            });
             out.writeEndObject();
         });
     }

@@ -244,11 +244,7 @@ public final class AclCommands extends CommandGroup {
             if (json) {
                 console.print(Json.line(out -> {
                     out.writeStartObject();
-                    out.writeArrayFieldStart("acls");
-                    for (Acl acl : acls) {
-                        write(out, acl);
-                    }
-                    out.writeEndArray();
+                    Json.writeArray(out, "acls", acls, acl -> write(out, acl));
                     out.writeEndObject();
                 }));
                 return;

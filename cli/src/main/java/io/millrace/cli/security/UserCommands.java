@@ -181,14 +181,10 @@ public final class UserCommands extends CommandGroup {
             }
             console.print(Json.line(out -> {
                 out.writeStartObject();
-                out.writeArrayFieldStart("users");
-                for (UserListing user : users) {
-                    out.writeStartObject();
+                Json.writeObjects(out, "users", users, user -> {
                     out.writeStringField("name", user.name());
                     out.writeBooleanField("superUser", user.superUser());
-                    out.writeEndObject();
-                }
-                out.writeEndArray();
+                });
                 out.writeEndObject();
             }));
         }

@@ -6,6 +6,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 
 /**
  * A writer for single-line JSON documents. It uses only Jackson's streaming API, because data binding would double the
@@ -21,6 +23,11 @@ public final class Json {
         void writeTo(JsonGenerator json) throws IOException;
     }
 
+    /** Writes one element of an array. */
+    public interface ItemWriter<T> {
+        void write(T item) throws IOException;
+    }
+
     public static String line(Writer writer) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (JsonGenerator json = FACTORY.createGenerator(bytes)) {
@@ -29,5 +36,39 @@ public final class Json {
             throw new UncheckedIOException("unexpected I/O error while writing JSON to memory", e);
         }
         return bytes.toString(StandardCharsets.UTF_8) + "\n";
+    }
+
+    /** Writes an array field. {@code value} writes one complete JSON value for each item. */
+    public static <T> void writeArray(JsonGenerator out, String name, Iterable<T> items, ItemWriter<T> value)
+            throws IOException {
+        out.writeArrayFieldStart(name);
+        for (T item : items) {
+            value.write(item);
+        }
+        out.writeEndArray();
+    }
+
+    /** Writes an array field with one object for each item. {@code fields} writes only the object's fields. */
+    public static <T> void writeObjects(JsonGenerator out, String name, Iterable<T> items, ItemWriter<T> fields)
+            throws IOException {
+        writeArray(out, name, items, item -> {
+            out.writeStartObject();
+            fields.write(item);
+            out.writeEndObject();
+        });
+    }
+
+    /** Writes a number field, which is null if the value is absent. */
+    public static void writeOptional(JsonGenerator out, String name, OptionalLong value) throws IOException {
+        if (value.isPresent()) {
+            out.writeNumberField(name, value.getAsLong());
+        } else {
+            out.writeNullField(name);
+        }
+    }
+
+    /** Writes a number field, which is null if the value is absent. */
+    public static void writeOptional(JsonGenerator out, String name, OptionalInt value) throws IOException {
+        writeOptional(out, name, value.isPresent() ? OptionalLong.of(value.getAsInt()) : OptionalLong.empty());
     }
 }
