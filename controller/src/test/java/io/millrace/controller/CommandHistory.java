@@ -66,11 +66,6 @@ final class CommandHistory {
         return latest;
     }
 
-    /** Returns the controller whose claim was committed last. */
-    @Nullable SimulatedController activeController() {
-        return activeController;
-    }
-
     int count() {
         return outcomes.size();
     }

@@ -76,11 +76,6 @@ public final class RecordFilter {
         }
     }
 
-    /** Returns whether the expression is empty. */
-    public boolean matchesAll() {
-        return program == null;
-    }
-
     /** Starts the evaluation of the records of one read. */
     public FilterScan scan() {
         return new FilterScan(program);

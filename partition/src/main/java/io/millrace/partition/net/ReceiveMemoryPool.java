@@ -30,7 +30,6 @@ public final class ReceiveMemoryPool {
     private final long bytesMax;
     private final Map<InetAddress, Holders> holdersByAddress = new HashMap<>();
     private long usedBytes;
-    private long evictions;
 
     /** Creates a pool. It must be at least as large as the largest frame, or that frame can never be received. */
     public ReceiveMemoryPool(long bytesMax) {
@@ -57,11 +56,6 @@ public final class ReceiveMemoryPool {
 
     public long bytesMax() {
         return bytesMax;
-    }
-
-    /** Returns the number of accounts evicted since the pool was created. */
-    public synchronized long evictions() {
-        return evictions;
     }
 
     private Account nextVictim() {
@@ -99,7 +93,6 @@ public final class ReceiveMemoryPool {
                     Account victim = heldBytes > bytesMax ? this : nextVictim();
                     victim.close();
                     evicted.add(victim);
-                    evictions++;
                 }
                 isCharged = !closed;
             }

@@ -663,10 +663,6 @@ final class Shell implements SimulatedLogWriter.Listener {
         return member.id;
     }
 
-    Scenario scenario() {
-        return world.scenario;
-    }
-
     boolean hasStopped() {
         return stopped;
     }

@@ -209,11 +209,6 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
         });
     }
 
-    /** Returns the counts of faults and their consequences. */
-    public String faults() {
-        return environment.counts.toMap().toString();
-    }
-
     public long eventCount() {
         return environment.timeline.eventCount();
     }

@@ -53,13 +53,8 @@ public final class PartitionReader {
      *
      * @param bytesMax the limit on the uncompressed size; the first record is returned even if it is larger
      * @param waitMillis how long to wait if there are no records
+     * @param then applied to the result on the reader's threads, where it may evaluate a filter
      */
-    public CompletionStage<ReadResult> read(
-            PartitionKey partition, long offset, int recordsMax, int bytesMax, long waitMillis) {
-        return read(partition, offset, recordsMax, bytesMax, waitMillis, result -> result);
-    }
-
-    /** Reads from an offset, and applies a function on the reader's threads, where it may evaluate a filter. */
     public <T> CompletionStage<T> read(
             PartitionKey partition,
             long offset,
