@@ -491,15 +491,11 @@ public final class TopicCommands implements Runnable {
         out.writeNumberField("partition", partition.partition());
         Json.writeOptional(out, "leader", partition.leader());
         out.writeNumberField("leaderTerm", partition.leaderTerm());
-        write(out, "replicas", partition.replicas());
-        write(out, "inSyncReplicas", partition.inSyncReplicas());
+        Json.writeArray(out, "replicas", partition.replicas(), out::writeNumber);
+        Json.writeArray(out, "inSyncReplicas", partition.inSyncReplicas(), out::writeNumber);
         Json.writeOptional(out, "logStartOffset", partition.logStartOffset());
         Json.writeOptional(out, "highWatermark", partition.highWatermark());
         Json.writeOptional(out, "sizeBytes", partition.sizeBytes());
         out.writeEndObject();
-    }
-
-    private static void write(JsonGenerator out, String name, List<Integer> ids) throws IOException {
-        Json.writeArray(out, name, ids, id -> out.writeNumber(id));
     }
 }

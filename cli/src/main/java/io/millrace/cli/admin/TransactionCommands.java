@@ -58,9 +58,7 @@ public final class TransactionCommands extends CommandGroup {
 
         private static void write(JsonGenerator out, List<TransactionDescription> transactions) throws IOException {
             out.writeStartObject();
-            Json.writeObjects(out, "transactions", transactions, transaction -> {
-                writeSummary(out, transaction);
-            });
+            Json.writeObjects(out, "transactions", transactions, transaction -> writeSummary(out, transaction));
             out.writeEndObject();
         }
     }

@@ -1,5 +1,7 @@
 package io.millrace.broker.api.scheduler;
 
+import static io.millrace.broker.api.group.GroupRequestValidator.check;
+
 import com.google.protobuf.MessageLite;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
@@ -136,11 +138,5 @@ public final class ScheduleValidator {
 
     static void checkRange(String field, long value, long min, long max) {
         check(value >= min && value <= max, field, value + " is not between " + min + " and " + max);
-    }
-
-    private static void check(boolean condition, String field, String rule) {
-        if (!condition) {
-            throw new ApiError.InvalidRequest(field, rule).asException();
-        }
     }
 }
