@@ -15,12 +15,13 @@ stop                 Stop the brokers and the demo. The data is kept for the nex
   --brokers N            1 to $BROKERS_MAX; default: as many as the data directory has, or 3. A larger N grows the cluster
   --demo                 also run 'millrace demo', an order-processing workload, in the background
   --secure               use TLS, authentication and ACLs, with the files in DIR/security. The data then stays secure
+  --fixed-heap           size the heaps as 'broker start' does, for benchmarks; by default they grow with the load
   --file FILE            the file to produce; default: Millrace's README.md
   --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data
   --base-port N          client ports N, N+1, ...; default: 9092      (\$MILLRACE_QUICKSTART_BASE_PORT)
   --http-base-port N     HTTP ports N, N+1, ...; default: 9192        (\$MILLRACE_QUICKSTART_HTTP_BASE_PORT)
   --cluster-base-port N  cluster ports N, N+1, ...; default: 9292     (\$MILLRACE_QUICKSTART_CLUSTER_BASE_PORT)
-                         The replication ports are N+$BROKERS_MAX, N+$((BROKERS_MAX + 1)), ...
+                         The replication ports start at N+$BROKERS_MAX
   --timeout TIME         how long to wait until the cluster is ready; default: 120s
 
 A data directory keeps its ports until you give other ones.
@@ -242,7 +243,7 @@ EOF
   trap - INT TERM HUP
   [ ! -f "$dir/broker.jsa" ] || mv "$dir/broker.jsa" "$BROKER_ARCHIVE" || true
   rm -rf "$dir"
-  broker_command
+  broker_command "$heap"
 }
 
 start_broker() {
@@ -436,7 +437,7 @@ quickstart_start() {
   if [ ! -f "$file" ] || [ ! -r "$file" ]; then usage_error "cannot read the file '$file'"; fi
   find_java
   build_if_needed
-  broker_command
+  broker_command "$heap"
   local id running voters
   running="$(running_count)"
   voters="$(initial_voters)"
@@ -596,6 +597,7 @@ quickstart() {
   ready_timeout=120s
   brokers=""
   demo=""
+  heap=elastic
   secure=""
   case "${1:-}" in
     start | stop | status)
@@ -612,6 +614,11 @@ quickstart() {
         ;;
       --demo)
         demo=yes
+        shift
+        continue
+        ;;
+      --fixed-heap)
+        heap=fixed
         shift
         continue
         ;;

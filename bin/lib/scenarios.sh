@@ -40,7 +40,8 @@ done
 data="$(mktemp -d)"
 base=9392 http=9492 cluster=9592
 quickstart() {
-  bin/millrace quickstart "$@" --data-dir "$data" --base-port $base --http-base-port $http --cluster-base-port $cluster
+  bin/millrace quickstart "$@" --fixed-heap --data-dir "$data" \
+    --base-port $base --http-base-port $http --cluster-base-port $cluster
 }
 trap 'quickstart stop >/dev/null 2>&1 || true; rm -rf "$data"' EXIT
 export MILLRACE_BOOTSTRAP="127.0.0.1:$base,127.0.0.1:$((base + 1)),127.0.0.1:$((base + 2))"

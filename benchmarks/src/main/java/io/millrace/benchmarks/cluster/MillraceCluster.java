@@ -50,6 +50,7 @@ final class MillraceCluster implements ServerCluster {
                 List.of(home.resolve("bin/millrace").toString(), "quickstart", command, "--data-dir", "" + directory));
         arguments.addAll(List.of("--base-port", "" + basePort, "--http-base-port", "" + (basePort + COUNT)));
         arguments.addAll(List.of("--cluster-base-port", "" + (basePort + 2 * COUNT)));
+        arguments.add("--fixed-heap");
         if (secure && command.equals("start")) {
             arguments.add("--secure");
         }
