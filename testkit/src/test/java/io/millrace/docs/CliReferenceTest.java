@@ -19,7 +19,8 @@ class CliReferenceTest {
             # Command line reference
 
             The `--help` text of every `millrace` command. For contexts, shell completion and examples, see
-            [Use the command line](../guides/cli.md).
+            [Use the command line](../guides/cli.md). `broker start`, `log`, `recover` and `simulate` have only a
+            summary here; run them with `--help` for their options.
 
             """;
     private static final String CONNECTION_SECTION =

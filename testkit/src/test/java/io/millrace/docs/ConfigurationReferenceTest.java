@@ -83,7 +83,7 @@ class ConfigurationReferenceTest {
     }
 
     private StringBuilder section(String key) {
-        int dot = key.indexOf('.');
+        int dot = key.lastIndexOf('.');
         String title = dot < 0 ? GENERAL : "`" + key.substring(0, dot) + "`";
         return sections.computeIfAbsent(title, unused -> new StringBuilder());
     }

@@ -28,8 +28,8 @@ public record WriteId(String writer, long number) {
 
     /** Returns the batch's producer id. The formula must never change, because retries span upgrades. */
     public long producerId() {
-        byte[] hash = Sha256.newDigest()
-                .digest(((number >> EPOCH_BITS) + ":" + writer).getBytes(StandardCharsets.UTF_8));
+        byte[] hash =
+                Sha256.newDigest().digest(((number >> EPOCH_BITS) + ":" + writer).getBytes(StandardCharsets.UTF_8));
         return Idempotence.INTERNAL_PRODUCER_ID_MIN | (ByteBuffer.wrap(hash).getLong() >>> 2);
     }
 
