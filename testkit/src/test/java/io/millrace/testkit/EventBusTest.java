@@ -200,6 +200,8 @@ class EventBusTest {
 
     @Test
     void stoppedSubscriptionIsReportedAndCanBeRestarted() throws Exception {
+        // Other workers can get the event again until the subscription has stopped.
+        client.queueAdmin().alterGroup(name, Map.of("max.retries", "100"));
         CompletableFuture<MillraceException> failure = new CompletableFuture<>();
         try (EventBus bus =
                 builder().onFailure((topic, e) -> failure.complete(e)).build()) {

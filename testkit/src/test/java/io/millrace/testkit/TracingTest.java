@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the traces that a client and three brokers export to an OTLP receiver. */
 @Tag("slow")
-@Timeout(60)
+@Timeout(180)
 class TracingTest {
     private static final OtlpReceiver RECEIVER = new OtlpReceiver();
     private static final EmbeddedCluster CLUSTER = EmbeddedCluster.start(

@@ -36,6 +36,7 @@ record HotPartition(int partition, long records, long topicRecords) {
     String warning() {
         return "partition " + partition + " is hot: it has " + Math.round(100.0 * records / topicRecords)
                 + "% of the " + topicRecords + " records written since the topic was created. Unless partitions were "
-                + "added or recovered later, look for a frequent key or a fixed partition in the producers, and vary the keys";
+                + "added or recovered later, look for a frequent key or a fixed partition in the producers, "
+                + "and vary the keys";
     }
 }
