@@ -7,7 +7,8 @@ import akka.actor.typed.ActorSystem;
 import io.millrace.broker.cluster.ArteryTls;
 import io.millrace.broker.cluster.BootstrapService;
 import io.millrace.broker.cluster.ClusterRemoval;
-import io.millrace.broker.cluster.ReplicationNetwork;
+import io.millrace.broker.cluster.membership.AkkaMembers;
+import io.millrace.broker.cluster.membership.RejoinPolicy;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.ExposureCheck;
 import io.millrace.broker.listener.http.ManagementBackend;
@@ -21,8 +22,11 @@ import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.broker.storage.NativeLibraries;
 import io.millrace.broker.storage.StartupException;
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.journal.JournalFsyncListener;
+import io.millrace.partition.raft.transport.PeerId;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.protocol.Version;
 import java.time.Duration;
 import java.util.Optional;
@@ -50,6 +54,9 @@ public final class Broker implements AutoCloseable {
     /** Shutdown reason: an essential write failed because the disk is full, and all files must be reopened. */
     record OutOfSpace(String operation) implements CoordinatedShutdown.Reason {}
 
+    /** Shutdown reason: a detached broker restarts. */
+    record Rejoin() implements CoordinatedShutdown.Reason {}
+
     /** Shutdown reason: the owner called {@link Broker#close()}. */
     private enum Closed implements CoordinatedShutdown.Reason {
         INSTANCE
@@ -67,10 +74,10 @@ public final class Broker implements AutoCloseable {
             MISCONFIGURED,
             /** A fatal error occurred, such as a class that cannot be loaded. */
             FAILED,
-            /** The other brokers removed this broker from the cluster, or it lost contact with a majority. */
+            /** The other brokers removed this broker from the cluster. */
             REMOVED,
-            /** The cluster that the broker had discovered was gone when it tried to join. */
-            NOT_JOINED,
+            /** The broker was detached from the Akka cluster, and has stopped gracefully in order to rejoin. */
+            REJOINING,
             /** The disk was full, and the broker could not continue without writing. */
             OUT_OF_SPACE;
 
@@ -78,7 +85,7 @@ public final class Broker implements AutoCloseable {
              * Returns whether the broker can rejoin the cluster after a restart, provided that its disk has free space.
              */
             public boolean isRestartable() {
-                return this == REMOVED || this == NOT_JOINED || this == OUT_OF_SPACE;
+                return this == REMOVED || this == REJOINING || this == OUT_OF_SPACE;
             }
         }
     }
@@ -102,6 +109,10 @@ public final class Broker implements AutoCloseable {
      *     would expose a broker without security
      */
     public static Broker start(BrokerSettings settings) {
+        return start(settings, RejoinPolicy.NEVER);
+    }
+
+    static Broker start(BrokerSettings settings, RejoinPolicy rejoinPolicy) {
         long startedNanos = System.nanoTime();
         LOG.info(
                 "Millrace {} broker {} of cluster '{}': clients {}, HTTP {}://{}, brokers {}, security {}, data {}",
@@ -132,9 +143,12 @@ public final class Broker implements AutoCloseable {
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
             auditOutput = AuditOutput.open(settings.security().auditFile());
             AuditLog audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
-            BootstrapService bootstrap = new BootstrapService(settings, directory, listeners.tls());
+            BrokerLiveness liveness = new BrokerLiveness();
+            PeerId self = listeners.peers().self();
+            BootstrapService bootstrap = new BootstrapService(settings, directory, listeners.tls(), self, liveness);
             ActorSystemSetup setup = ActorSystemSetup.create(
-                    BootstrapSetup.create(ReplicationNetwork.withRole(settings)),
+                    BootstrapSetup.create(AkkaMembers.withBootId(settings.akka(), self.bootId())),
+                    PeerMessaging.setup(listeners.peers()),
                     management,
                     bootstrap,
                     listeners.limits(),
@@ -153,7 +167,9 @@ public final class Broker implements AutoCloseable {
                             management,
                             metrics,
                             audit,
-                            metadata)),
+                            metadata,
+                            liveness,
+                            rejoinPolicy)),
                     settings.cluster().name(),
                     setup);
             long systemNanos = System.nanoTime();
@@ -251,12 +267,9 @@ public final class Broker implements AutoCloseable {
                     Termination.Kind.REMOVED,
                     "This broker was removed from the cluster because it lost contact with other brokers");
         }
-        if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.clusterJoinUnsuccessfulReason())) {
+        if (reason.isPresent() && reason.get() instanceof Rejoin) {
             return new Termination(
-                    Termination.Kind.NOT_JOINED,
-                    "This broker could not join the cluster in time. If this repeats, check that the other"
-                            + " brokers are running and can reach it at "
-                            + system.address().hostPort() + " (millrace.cluster.host and port)");
+                    Termination.Kind.REJOINING, "All brokers are healthy, so this one can rejoin the Akka cluster");
         }
         return new Termination(Termination.Kind.STOPPED, "stopped");
     }

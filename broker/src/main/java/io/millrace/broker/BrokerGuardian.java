@@ -11,17 +11,13 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import akka.cluster.Member;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.SelfUp;
-import akka.cluster.typed.Subscribe;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.cluster.ClusterFormation;
 import io.millrace.broker.cluster.ClusterRemoval;
-import io.millrace.broker.cluster.SplitWatchdog;
 import io.millrace.broker.cluster.controller.InitialUsers;
 import io.millrace.broker.cluster.controller.Registrar;
 import io.millrace.broker.cluster.controller.RegistrationTracker;
+import io.millrace.broker.cluster.membership.MembershipManager;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.error.ApiException;
@@ -32,16 +28,12 @@ import io.millrace.broker.storage.KnownMembers;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
-import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.partition.hosting.BrokerRole;
 import io.millrace.partition.raft.log.storage.OutOfSpace;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.compaction.CompactionCheck;
-import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,19 +42,15 @@ import org.slf4j.LoggerFactory;
  * The broker's root actor. It starts the {@link CoreServices} and the {@link RequestServices}, drives the startup
  * sequence, and shuts the broker down when it must not continue.
  *
- * <p>A broker is ready when it has joined the cluster, caught up on the metadata, registered with the controller and
+ * <p>A broker is ready when it has caught up on the metadata, joined the cluster, registered with the controller and
  * bound its client port. These steps run partly in parallel; {@link Readiness} tracks which of them are missing.
  */
 final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private static final Logger LOG = LoggerFactory.getLogger(BrokerGuardian.class);
 
-    private static final Duration OPEN_METADATA_INTERVAL = Duration.ofMillis(100);
-
     sealed interface Command {}
 
     private record FormationFailed(RuntimeException cause) implements Command {}
-
-    private record MemberUp(Member member) implements Command {}
 
     private record MetadataChanged(MetadataView.State state) implements Command {}
 
@@ -76,25 +64,25 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private enum Event implements Command {
         CLIENT_PORT_BOUND,
         HTTP_PORT_BOUND,
-        JOINED
+        CLUSTER_FOUND,
+        JOINED,
+        REJOIN
     }
 
     /** Timer messages, which are also the keys of their timers. */
     private enum Tick implements Command {
-        APPLY_RETENTION,
-        OPEN_METADATA
+        APPLY_RETENTION
     }
 
-    private final TimerScheduler<Command> timers;
     private final BrokerResources resources;
     private final BrokerSettings settings;
     private final Readiness readiness;
-    private final Cluster cluster;
     private final SharedState shared;
     private final CoreServices core;
     private final RegistrationTracker registration;
     private final InitialUsers initialUsers;
     private final LeaderEvacuator evacuator;
+    private boolean clusterFound;
 
     static Behavior<Command> create(BrokerResources resources) {
         return Behaviors.setup(
@@ -104,16 +92,15 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private BrokerGuardian(ActorContext<Command> context, TimerScheduler<Command> timers, BrokerResources resources) {
         super(context);
         ActorSystem<Void> system = context.getSystem();
-        ActorRef<Command> self = context.getSelf();
-        this.timers = timers;
+
         this.resources = resources;
         this.settings = resources.settings();
         this.readiness = resources.readiness();
-        this.cluster = Cluster.get(system);
-        this.shared = SharedState.create(settings, resources.metadata());
+
+        this.shared = SharedState.create(settings, resources.metadata(), resources.liveness());
         resources.metrics().registerCompaction(shared.compaction());
 
-        this.core = new CoreServices(context, resources, shared, member -> self.tell(new MemberUp(member)));
+        this.core = new CoreServices(context, resources, shared);
         this.registration = new RegistrationTracker(
                 context,
                 settings,
@@ -146,16 +133,6 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .tell(new EventStream.Subscribe<>(
                         JournalOutOfSpace.class,
                         context.messageAdapter(JournalOutOfSpace.class, full -> new DiskFull(full.problem()))));
-        context.getSystem()
-                .eventStream()
-                .tell(new EventStream.Subscribe<>(
-                        SplitWatchdog.ClusterReplaced.class,
-                        context.messageAdapter(
-                                SplitWatchdog.ClusterReplaced.class,
-                                replaced -> new FormationFailed(
-                                        new InvalidSettingsException(List.of(replaced.reason()))))));
-        cluster.subscriptions()
-                .tell(Subscribe.create(context.messageAdapter(SelfUp.class, up -> Event.JOINED), SelfUp.class));
     }
 
     private void bindListeners(Apis backend) {
@@ -189,8 +166,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .onMessage(BindFailed.class, this::onBindFailed)
                 .onMessage(FormationFailed.class, this::onFormationFailed)
                 .onMessageEquals(Event.JOINED, this::onJoined)
-                .onMessage(MemberUp.class, this::onMemberUp)
-                .onMessageEquals(Tick.OPEN_METADATA, this::openMetadataReplica)
+                .onMessageEquals(Event.CLUSTER_FOUND, this::onClusterFound)
+                .onMessageEquals(Event.REJOIN, () -> shutDown(new Broker.Rejoin()))
                 .onMessage(MetadataChanged.class, this::onMetadataChanged)
                 .onMessage(RegistrationEnded.class, this::onRegistrationEnded)
                 .onMessageEquals(Tick.APPLY_RETENTION, this::onApplyRetention)
@@ -218,7 +195,11 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ActorRef<Command> self = getContext().getSelf();
         getContext()
                 .spawn(
-                        ClusterFormation.create(resources.bootstrap(), cause -> self.tell(new FormationFailed(cause))),
+                        ClusterFormation.create(
+                                resources.bootstrap(),
+                                resources.connections().peers(),
+                                () -> self.tell(Event.CLUSTER_FOUND),
+                                cause -> self.tell(new FormationFailed(cause))),
                         "cluster-formation");
         return this;
     }
@@ -236,35 +217,15 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onJoined() {
         readiness.markMet(Readiness.Condition.JOINED);
-        openMetadataReplica();
+
         registration.register();
         return this;
     }
 
-    /** If two cluster members have the same broker id, the younger one stops. */
-    private Behavior<Command> onMemberUp(MemberUp message) {
-        Member other = message.member();
-        if (other.hasRole(BrokerRole.of(settings.brokerId()))
-                && !other.address().equals(cluster.selfMember().address())
-                && !cluster.selfMember().isOlderThan(other)) {
-            return refuseToRun("broker id " + settings.brokerId() + " is used by another broker, at "
-                    + other.address().hostPort()
-                    + ". Set millrace.broker-id to a unique number. If that is this broker's previous address, start"
-                    + " it again: by then the cluster will have removed the old member");
-        }
-        return this;
-    }
-
-    /**
-     * Sends the message that starts the local metadata replica. It is delivered only after sharding and liveness know
-     * this broker, so it is repeated until the metadata has caught up.
-     */
-    private Behavior<Command> openMetadataReplica() {
-        core.replicas().send(MetadataReplica.idOn(settings.brokerId()), ReplicaMessage.Open.INSTANCE);
-        if (!shared.metadata().caughtUp()) {
-            timers.startSingleTimer(Tick.OPEN_METADATA, OPEN_METADATA_INTERVAL);
-        }
-        return this;
+    private Behavior<Command> onClusterFound() {
+        clusterFound = true;
+        core.replicas().metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
+        return onMetadataChanged(new MetadataChanged(shared.metadata().state()));
     }
 
     private Behavior<Command> onMetadataChanged(MetadataChanged message) {
@@ -283,14 +244,19 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         }
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
-        if (state.caughtUp()) {
+        if (state.caughtUp() && clusterFound) {
             try {
                 resources.dataDirectory().raiseFeatureLevel(level);
             } catch (StartupException e) {
                 return refuseToRun(String.valueOf(e.getMessage()));
             }
+            ActorRef<Command> self = getContext().getSelf();
+            core.startMembership(event -> self.tell(event == MembershipManager.Event.UP ? Event.JOINED : Event.REJOIN));
+            if (metadata.controllerEpoch() > 0) {
+                var unused = core.producerIds().reserveBlock();
+            }
             // Without the initial users, the broker would reject their passwords as wrong.
-            if (!initialUsers.isPending(metadata)) {
+            if (metadata.clusterId().isPresent() && !initialUsers.isPending(metadata)) {
                 readiness.markMet(Readiness.Condition.METADATA);
             }
             resources.metrics().retainTopics(metadata.topics().keySet());

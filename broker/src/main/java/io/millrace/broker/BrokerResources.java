@@ -1,6 +1,7 @@
 package io.millrace.broker;
 
 import io.millrace.broker.cluster.BootstrapService;
+import io.millrace.broker.cluster.membership.RejoinPolicy;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.Readiness;
@@ -10,6 +11,7 @@ import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.broker.security.authorization.AclAuthorizer;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import java.util.Optional;
@@ -25,7 +27,9 @@ record BrokerResources(
         ManagementBackend management,
         BrokerMetrics metrics,
         AuditLog audit,
-        MetadataView metadata) {
+        MetadataView metadata,
+        BrokerLiveness liveness,
+        RejoinPolicy rejoinPolicy) {
 
     /** Returns the source of TLS engines, or empty if security is off. */
     Optional<BrokerTls> tls() {

@@ -1,19 +1,15 @@
 package io.millrace.broker;
 
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.cluster.Member;
 import io.micrometer.core.instrument.Counter;
-import io.millrace.broker.cluster.CrashDetector;
-import io.millrace.broker.cluster.JoinWatchdog;
-import io.millrace.broker.cluster.ReplicationNetwork;
-import io.millrace.broker.cluster.SingletonWatchdog;
-import io.millrace.broker.cluster.SplitWatchdog;
 import io.millrace.broker.cluster.controller.LoadReporter;
+import io.millrace.broker.cluster.controller.ProducerIdManager;
+import io.millrace.broker.cluster.membership.ControllerProxy;
+import io.millrace.broker.cluster.membership.MembershipManager;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinator;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
@@ -34,22 +30,20 @@ import io.millrace.broker.observability.metrics.ShareMeters;
 import io.millrace.broker.observability.metrics.TransactionMeters;
 import io.millrace.broker.replicas.LocalReplicaHost;
 import io.millrace.broker.replicas.ReplicaManager;
-import io.millrace.broker.routing.BrokerReachability;
 import io.millrace.broker.routing.LeaderDirectory;
 import io.millrace.broker.storage.DiskMonitor;
 import io.millrace.controller.Controller;
-import io.millrace.controller.ControllerSingleton;
 import io.millrace.controller.api.ControllerCommand;
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.hosting.Scrubber;
 import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.ElectionLimiter;
 import io.millrace.partition.raft.runtime.ReassignmentThrottle;
 import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.LeaderObserved;
 import java.nio.file.Files;
 import java.time.Clock;
@@ -61,21 +55,23 @@ import java.util.Objects;
 import java.util.function.Consumer;
 
 /**
- * The wiring of the services that make a broker a member of its cluster: membership monitors, the leader directory,
- * coordinators, disk monitors, replicas and the controller singleton. The constructor starts them, in that order.
+ * The wiring of the services that make a broker a member of its cluster: the leader directory, coordinators, disk
+ * monitors, replicas, and the Akka membership with the controller singleton. They start in that order.
  *
  * <p>Confined to the {@link BrokerGuardian} actor, whose context spawns the actors.
  */
 final class CoreServices {
     private static final int GROUPS_MAX = 10_000;
     private static final int GROUP_MEMBERS_MAX = 1_000;
+    private static final String MEMBERSHIP = "membership";
     private static final String REPLICA_MANAGER = "replica-manager";
 
     private final ActorContext<?> context;
     private final BrokerResources resources;
     private final BrokerSettings settings;
     private final SharedState shared;
-    private final BrokerReachabilityWatcher brokerWatch = new BrokerReachabilityWatcher();
+    private final ControllerProxy controllerProxy = new ControllerProxy(SharedState::monotonicMillis);
+    private final ProducerIdManager producerIds;
     private final LedPartitions ledPartitions = new LedPartitions();
 
     private final ActorRef<LeaderDirectory.Command> leaderDirectory;
@@ -87,18 +83,15 @@ final class CoreServices {
     private final RouteCoordinator routes = new RouteCoordinator();
     private final ActorRef<ControllerCommand> controller;
 
-    /** @param onMemberUp called from another actor for each cluster member that is up */
-    CoreServices(ActorContext<?> context, BrokerResources resources, SharedState shared, Consumer<Member> onMemberUp) {
+    CoreServices(ActorContext<?> context, BrokerResources resources, SharedState shared) {
         this.context = context;
         this.resources = resources;
         this.settings = resources.settings();
         this.shared = shared;
 
-        startMembershipMonitors();
-        this.leaderDirectory = context.spawn(
-                LeaderDirectory.create(settings.brokerId(), resources::clusterId, shared.leaders()),
-                "leader-directory");
-        context.spawn(BrokerReachability.create(leaderDirectory, brokerWatch, onMemberUp), "broker-reachability");
+        this.leaderDirectory =
+                context.spawn(LeaderDirectory.create(settings.brokerId(), shared.leaders()), "leader-directory");
+        LeaderDirectory.connect(leaderDirectory, PeerMessaging.of(context.getSystem()));
         this.scheduler = newScheduler();
         this.groupLimits = new GroupStateMachine.Limits(
                 GROUPS_MAX,
@@ -111,9 +104,19 @@ final class CoreServices {
         ActorRef<LeaderObserved> leaderObserver = startCoordinators();
         startDiskMonitors();
         this.replicas = new LocalReplicaHost(
-                shared.liveSettings(), resources.dataDirectory(), shared.metadata(), shared.liveness(), leaderObserver);
-        replicas.start(context.getSystem(), replicaContext());
-        this.controller = ControllerSingleton.start(context.getSystem(), controllerBehavior());
+                context,
+                shared.liveSettings(),
+                resources.dataDirectory(),
+                shared.metadata(),
+                shared.liveness(),
+                leaderObserver,
+                resources.connections().peers(),
+                this::replicaContext);
+        PeerMessaging.of(context.getSystem()).start();
+        replicas.metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
+        this.producerIds = new ProducerIdManager(
+                context.getSystem(), replicas.metadataReplica(), shared.metadata(), settings.brokerId());
+        this.controller = context.spawn(controllerProxy.behavior(), "controller-proxy");
         startLoadReporter();
     }
 
@@ -145,6 +148,10 @@ final class CoreServices {
         return scheduler;
     }
 
+    ProducerIdManager producerIds() {
+        return producerIds;
+    }
+
     LocalReplicaHost replicas() {
         return replicas;
     }
@@ -174,17 +181,23 @@ final class CoreServices {
                 REPLICA_MANAGER);
     }
 
-    private void startMembershipMonitors() {
-        ActorSystem<Void> system = context.getSystem();
-        var peers = resources.connections().peers();
-        context.spawn(ReplicationNetwork.membershipListener(peers), "replication-links");
-        context.spawn(JoinWatchdog.of(system), "join-watch");
-        context.spawn(SplitWatchdog.of(system, resources.bootstrap(), peers), "split-watch");
-        context.spawn(CrashDetector.create(), "crash-detector");
-        context.spawn(
-                SingletonWatchdog.of(system, List.of(ReplicaSharding.COORDINATOR_PATH, ControllerSingleton.PATH)),
-                "singleton-watch");
-        context.spawn(shared.liveness().tracker(), "broker-liveness");
+    /** Starts to join the Akka cluster, unless that has begun. It runs on Akka's own threads, away from all data. */
+    void startMembership(Consumer<MembershipManager.Event> listener) {
+        if (context.getChild(MEMBERSHIP).isEmpty()) {
+            var services = new MembershipManager.Services(
+                    resources.connections().peers(),
+                    shared.metadata(),
+                    shared.liveness(),
+                    ledPartitions,
+                    replicas.metadataReplica()::tell,
+                    replicas::isShardRunning,
+                    controllerProxy,
+                    controllerBehavior());
+            context.spawn(
+                    MembershipManager.create(settings.cluster(), resources.rejoinPolicy(), services, listener),
+                    MEMBERSHIP,
+                    DispatcherSelector.fromConfig("akka.actor.internal-dispatcher"));
+        }
     }
 
     /** Returns the actor to which the local replicas report leader changes. */
@@ -281,7 +294,7 @@ final class CoreServices {
         return coordinator;
     }
 
-    private ReplicaContext replicaContext() {
+    private ReplicaContext replicaContext(PeerRouter router) {
         return new ReplicaContext(
                 Disk.in(resources.dataDirectory().replicas(), shared.diskReport()::space),
                 shared.openLogs(),
@@ -289,13 +302,11 @@ final class CoreServices {
                 settings.raft(),
                 settings.log(),
                 shared.caches(),
-                replicas,
+                router,
                 resources.connections().peers(),
-                brokerWatch,
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> shared.liveSettings().get().reassignmentBytesPerSecond()),
                 resources.metrics().replicas(),
-                resources::clusterId,
                 SharedState::monotonicMillis,
                 shared.clocks()::agreedMillis);
     }
@@ -303,7 +314,7 @@ final class CoreServices {
     private Behavior<ControllerCommand> controllerBehavior() {
         return Controller.create(
                 settings.brokerId(),
-                MetadataReplica.proposerFor(settings.brokerId(), replicas),
+                replicas.metadataReplica()::tell,
                 replicas,
                 shared.metadata(),
                 shared.liveness(),

@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import io.millrace.broker.cluster.membership.RejoinPolicy;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.ExposureCheck;
 import io.millrace.broker.config.InvalidSettingsException;
@@ -28,7 +29,7 @@ import picocli.CommandLine.Option;
  * The entry point of the broker process.
  *
  * <p>The exit code is 0 after a graceful shutdown, 1 if the broker refuses to start or fails (the reason is on standard
- * error), and 2 if the command line or the configuration is invalid. A broker that was removed from the cluster
+ * error), and 2 if the command line or the configuration is invalid. A broker that must rejoin the Akka cluster
  * restarts within this process, with a {@link RestartBackoff}.
  */
 @Command(
@@ -130,11 +131,12 @@ public final class Main implements Callable<Integer> {
         ShutdownWatchdog watchdog = ShutdownWatchdog.install(settings.shutdownTimeout());
         RestartBackoff backoff = new RestartBackoff();
         boolean hasRun = false;
+        RejoinPolicy rejoinPolicy = RejoinPolicy.ALWAYS;
         while (true) {
             FreeSpaceWaiter.awaitStart(settings.dataDir(), settings.diskReserve());
             Broker.Termination termination;
             Duration readyFor;
-            try (Broker broker = Broker.start(settings)) {
+            try (Broker broker = Broker.start(settings, rejoinPolicy)) {
                 watchdog.watch(broker);
                 CompletableFuture<Long> readyNanos =
                         broker.whenReady().toCompletableFuture().thenApply(ready -> System.nanoTime());
@@ -152,6 +154,9 @@ public final class Main implements Callable<Integer> {
                 continue;
             }
             hasRun = true;
+            rejoinPolicy = termination.kind() == Broker.Termination.Kind.REJOINING
+                    ? RejoinPolicy.AFTER_JOINING
+                    : RejoinPolicy.ALWAYS;
             if (termination.kind() == Broker.Termination.Kind.STOPPED) {
                 return 0;
             } else if (!termination.kind().isRestartable()) {

@@ -50,6 +50,8 @@ import io.millrace.broker.security.quota.QuotaMetrics;
 import io.millrace.broker.security.quota.QuotaScheduler;
 import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.partition.raft.transport.PeerMessaging;
+import io.millrace.partition.raft.transport.PeerRoute;
 import io.millrace.protocol.Version;
 import java.time.Clock;
 import java.time.Duration;
@@ -97,7 +99,7 @@ final class RequestServices {
         TopicLookup topics = new TopicLookup(shared.metadata()::current, resources.readiness());
         GroupCoordinatorClient groups =
                 new GroupCoordinatorClient(topics::metadata, gateway, topicChanges, core.groupLimits());
-        ProducerIdManager producerIds = new ProducerIdManager(system, core.controller(), settings.brokerId());
+        ProducerIdManager producerIds = core.producerIds();
         TransactionCoordinatorClient transactions = new TransactionCoordinatorClient(
                 topics::metadata,
                 gateway,
@@ -142,6 +144,7 @@ final class RequestServices {
                 transactions,
                 inspection,
                 shared.liveness()::isAlive,
+                this::isSuspected,
                 health,
                 new StatusExchange(context, health, resources.metrics().requests(), lags),
                 shared.diskReport(),
@@ -260,7 +263,9 @@ final class RequestServices {
     }
 
     private HealthService startHealthChecks(InspectionService inspection) {
-        context.spawn(ClockMonitor.create(settings.brokerId(), shared.clocks()), "clock-watch");
+        ClockMonitor.connect(
+                context.spawn(ClockMonitor.create(settings.brokerId(), shared.clocks()), "clock-watch"),
+                PeerMessaging.of(context.getSystem()));
         TlsMonitoring tls = new TlsMonitoring(settings, resources.tls());
         tls.register(resources.metrics().tls());
         HealthMonitor.Sources sources = new HealthMonitor.Sources(
@@ -276,6 +281,7 @@ final class RequestServices {
                 FileDescriptors::ofProcess,
                 resources.connections().limits()::reached,
                 () -> tls.findings(Instant.now()),
+                resources.connections().peers()::routes,
                 shared.clocks());
         return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
     }
@@ -315,5 +321,11 @@ final class RequestServices {
                 .leaderOf(partition)
                 .filter(leader -> leader.broker().equals(OptionalInt.of(settings.brokerId())))
                 .isPresent();
+    }
+
+    /** Called from any thread. */
+    private boolean isSuspected(int brokerId) {
+        PeerRoute route = resources.connections().peers().routes().get(brokerId);
+        return route != null && route.suspected();
     }
 }

@@ -24,13 +24,13 @@ record SharedState(
         ClusterClock clocks,
         CompactionScheduler compaction) {
 
-    static SharedState create(BrokerSettings settings, MetadataView metadata) {
+    static SharedState create(BrokerSettings settings, MetadataView metadata, BrokerLiveness liveness) {
         DiskReport diskReport = new DiskReport();
         ClusterClock clocks = new ClusterClock(System::currentTimeMillis, SharedState::monotonicMillis);
         return new SharedState(
                 metadata,
                 new LiveSettings(settings, () -> metadata.current().brokerSettings()),
-                new BrokerLiveness(),
+                liveness,
                 new LeaderView(),
                 diskReport,
                 new CacheBudget(settings.cache()),

@@ -33,11 +33,11 @@ class SerialNamesTest {
             controller-reply.invalid-topic-name controller-reply.invalid-topic-settings
             controller-reply.leader-not-transferred controller-reply.leader-transferred
             controller-reply.leaders-planned controller-reply.no-such-request controller-reply.outcome-unknown
-            controller-reply.producer-ids-allocated controller-reply.reassignment-plan controller-reply.rejected
+            controller-reply.reassignment-plan controller-reply.rejected
             controller-reply.replicas-planned controller-reply.topic-altered controller-reply.topic-created
             controller-reply.topic-deleted controller-reply.topic-exists controller-reply.unavailable
             controller-reply.unknown-broker controller-reply.unknown-partition controller-reply.unknown-topic
-            controller-reply.voter-change-rejected controller-reply.wrong-cluster controller.allocate-producer-ids
+            controller-reply.voter-change-rejected controller-reply.wrong-cluster
             controller.alter-broker-settings controller.alter-topic controller.complete-reassignments
             controller.create-topic controller.delete-topic controller.describe-controller controller.find-request
             controller.reassign-partitions controller.rebalance-leaders controller.rebalance-replicas

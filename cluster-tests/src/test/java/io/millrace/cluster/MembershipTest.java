@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
@@ -16,8 +15,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 @Tag("soak")
 class MembershipTest {
-    /** Three times the former timeout of the split brain resolver, and half of the current one. */
-    private static final Duration PAUSE = Duration.ofSeconds(15);
 
     @Test
     void anyMajorityBootstrapsAndMissingConfigurationDoesNoHarm(@TempDir Path directory) throws Exception {
@@ -58,24 +55,12 @@ class MembershipTest {
     }
 
     @Test
-    void pausedBrokerIsNotRemovedAndRejoinsAfterOthersRestart(@TempDir Path directory) throws Exception {
+    void pausedBrokerReturnsAfterOthersRestart(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll();
             awaitAllConnected(cluster);
-            int logged = cluster.log(2).length();
-            cluster.pause(1);
-            ProcessCluster.await(
-                    "broker 2 reports broker 1 as unreachable",
-                    () -> cluster.log(2).indexOf("cannot be reached", logged) >= 0);
-            long resumeNanos = System.nanoTime() + PAUSE.toNanos();
-            ProcessCluster.await("the pause is over", () -> System.nanoTime() - resumeNanos > 0);
-            cluster.resume(1);
-            awaitAllConnected(cluster);
-            for (int id = 1; id <= 3; id++) {
-                assertThat(cluster.log(id)).doesNotContain("has left");
-            }
 
-            // The others form an Akka cluster without it, so two clusters exist for a moment.
+            // The others start a new generation of the Akka cluster without it.
             cluster.pause(1);
             for (int id : List.of(2, 3)) {
                 cluster.kill(id);

@@ -93,9 +93,6 @@ final class ControllerDecisions {
         if (request instanceof ControllerCommand.RegisterBroker register) {
             return registerBroker(register, metadata, live);
         }
-        if (request instanceof ControllerCommand.AllocateProducerIds allocate) {
-            return new Submit(new MetadataCommand.AllocateProducerIds(metadata.controllerEpoch(), allocate.brokerId()));
-        }
         if (request instanceof ControllerCommand.CompleteReassignments complete) {
             return completeReassignments(complete, metadata);
         }
@@ -161,7 +158,7 @@ final class ControllerDecisions {
                     "the name has " + request.name().length() + " characters; a new topic's name may have at most "
                             + TopicName.NEW_LENGTH_MAX));
         }
-        NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
+        NavigableSet<Integer> candidates = candidates(metadata, live, Integer.MAX_VALUE);
         int defaultFactor = assignment.isEmpty()
                 ? Math.min(DEFAULT_REPLICATION_FACTOR, candidates.size())
                 : assignment.get(0).size();
@@ -196,10 +193,25 @@ final class ControllerDecisions {
                 : Optional.empty();
     }
 
+    /**
+     * Returns the brokers for new partitions. As in Kafka, unreachable brokers fill the places that remain, but the live ones
+     * must be a majority. Otherwise one failed broker of three would block new topics, and the first consumer group.
+     */
+    private static NavigableSet<Integer> candidates(ClusterMetadata metadata, LiveBrokers live, int replicationFactor) {
+        NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
+        int wanted = Math.min(replicationFactor, 2 * candidates.size() - 1);
+        for (int broker : metadata.activeBrokers()) {
+            if (candidates.size() < wanted) {
+                candidates.add(broker);
+            }
+        }
+        return candidates;
+    }
+
     /** Places new partitions, avoiding brokers with full disks if there are enough others. */
     private static List<List<Integer>> place(
             ClusterMetadata metadata, LiveBrokers live, ReplicaWeights weights, int partitions, int replicationFactor) {
-        NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
+        NavigableSet<Integer> candidates = candidates(metadata, live, replicationFactor);
         NavigableSet<Integer> withFreeSpace = new TreeSet<>(candidates);
         withFreeSpace.removeAll(live.fullDisks());
         return Placement.place(
@@ -258,7 +270,7 @@ final class ControllerDecisions {
         if (added == 0 && settings.equals(topic.settings())) {
             return new Respond(new ControllerReply.TopicAltered(topic, metadata.appliedIndex()));
         }
-        NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
+        NavigableSet<Integer> candidates = candidates(metadata, live, replicationFactor);
         if (added > 0 && assignment.isEmpty() && candidates.size() < replicationFactor) {
             return new Respond(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()));
         }
@@ -386,9 +398,6 @@ final class ControllerDecisions {
         }
         if (result instanceof MetadataResult.BrokerRegistered registered) {
             return new ControllerReply.BrokerRegistered(registered.clusterId(), index);
-        }
-        if (result instanceof MetadataResult.ProducerIdsAllocated ids) {
-            return new ControllerReply.ProducerIdsAllocated(ids.firstId(), ids.count(), index);
         }
         if (result instanceof MetadataResult.Changed changed) {
             return new ControllerReply.Changed(changed.count(), index);

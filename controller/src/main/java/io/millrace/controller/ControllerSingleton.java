@@ -1,48 +1,60 @@
 package io.millrace.controller;
 
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.SupervisorStrategy;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Adapter;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.cluster.typed.ClusterSingleton;
-import akka.cluster.typed.ClusterSingletonSettings;
-import akka.cluster.typed.SingletonActor;
+import akka.cluster.singleton.ClusterSingletonManager;
+import akka.cluster.singleton.ClusterSingletonManagerSettings;
 import io.millrace.controller.api.ControllerCommand;
 import java.time.Duration;
+import java.util.Optional;
 
 /**
- * Runs the {@link Controller} as a cluster singleton and gives every broker a proxy to it.
+ * This broker's part in running the {@link Controller} as a cluster singleton, on the oldest member of the Akka cluster.
+ * That member need not be a metadata voter, because every broker has a metadata replica that forwards proposals.
  *
- * <p>It runs on the oldest member, which need not be a metadata voter. Every broker has a metadata replica, and
- * followers forward proposals to the leader.
+ * <p>It uses Akka's singleton manager directly, because the typed API cannot stop one. A broker that was removed from
+ * the Akka cluster keeps running, and must then neither host a controller nor ask another broker to give it up.
  */
 public final class ControllerSingleton {
-    private static final String NAME = "controller";
-
-    /** The controller's actor path on the broker that runs it. */
-    public static final String PATH = "/system/singletonManager" + NAME + "/" + NAME;
-
-    /**
-     * The proxy's buffer while the controller's location is unknown. On overflow the oldest request is dropped and
-     * times out.
-     */
-    private static final int REQUESTS_BUFFERED_MAX = 100;
-
-    private ControllerSingleton() {}
+    private final ActorContext<?> parent;
+    private final akka.actor.ActorRef manager;
+    private volatile Optional<ActorRef<ControllerCommand>> local = Optional.empty();
 
     /**
-     * Starts the singleton manager and proxy. Call this once on every broker.
+     * Starts the singleton manager. Its parent must have the same path on every broker.
      *
+     * @param generation the generation of the Akka cluster that this broker has joined
      * @param controller the behavior from {@link Controller#create}
-     * @return the proxy to send requests to
      */
-    public static ActorRef<ControllerCommand> start(ActorSystem<?> system, Behavior<ControllerCommand> controller) {
-        Behavior<ControllerCommand> supervised = Behaviors.supervise(controller)
-                .onFailure(SupervisorStrategy.restartWithBackoff(Duration.ofSeconds(1), Duration.ofSeconds(10), 0.2));
-        return ClusterSingleton.get(system)
-                .init(SingletonActor.of(supervised, NAME)
-                        .withStopMessage(ControllerCommand.Stop.INSTANCE)
-                        .withSettings(ClusterSingletonSettings.create(system).withBufferSize(REQUESTS_BUFFERED_MAX)));
+    public ControllerSingleton(ActorContext<?> parent, long generation, Behavior<ControllerCommand> controller) {
+        Behavior<ControllerCommand> supervised = Behaviors.setup(context -> {
+            local = Optional.of(context.getSelf());
+            return Behaviors.supervise(controller)
+                    .onFailure(
+                            SupervisorStrategy.restartWithBackoff(Duration.ofSeconds(1), Duration.ofSeconds(10), 0.2));
+        });
+        this.parent = parent;
+        this.manager = Adapter.actorOf(
+                parent,
+                ClusterSingletonManager.props(
+                        Adapter.props(() -> supervised),
+                        ControllerCommand.Stop.INSTANCE,
+                        ClusterSingletonManagerSettings.create(
+                                parent.getSystem().classicSystem())),
+                "controller-" + generation);
+    }
+
+    /** Returns the controller if it has started on this broker. It stays until the broker leaves. Thread-safe. */
+    public Optional<ActorRef<ControllerCommand>> local() {
+        return local;
+    }
+
+    /** Stops the manager and the controller. Only the parent actor may call this. */
+    public void stop() {
+        Adapter.stop(parent, manager);
     }
 }

@@ -21,8 +21,7 @@ final class ReplyFormatter {
             return "deleted, id " + deleted.topicId();
         } else if (reply instanceof ControllerReply.BrokerRegistered registered) {
             return "registered in cluster " + registered.clusterId();
-        } else if (reply instanceof ControllerReply.ProducerIdsAllocated ids) {
-            return "ids " + ids.firstId() + " to " + (ids.firstId() + ids.count() - 1);
+
         } else if (reply instanceof ControllerReply.Changed changed) {
             return "done, " + changed.count() + " changed";
         } else if (reply instanceof ControllerReply.Plan plan) {

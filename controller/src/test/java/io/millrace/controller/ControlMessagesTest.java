@@ -89,7 +89,6 @@ class ControlMessagesTest {
                         Optional.empty(), false, "akka://m@h:1#2", Samples.broker(1), 1, REPLY_TO),
                 new ControllerCommand.RegisterBroker(
                         Optional.of("c"), true, "akka://m@h:1#2", Samples.broker(2), 1, REPLY_TO),
-                new ControllerCommand.AllocateProducerIds(1, 5_000, REPLY_TO),
                 new ControllerCommand.ReportLoad(new BrokerLoad(
                         1,
                         true,
@@ -144,7 +143,6 @@ class ControlMessagesTest {
                         9),
                 new ControllerReply.TopicDeleted("orders", 7, 9),
                 new ControllerReply.BrokerRegistered("c", 9),
-                new ControllerReply.ProducerIdsAllocated(9_000, 1_000, 9),
                 new ControllerReply.Changed(2, 9),
                 new ControllerReply.ReassignmentsPlanned(
                         List.of(new PlannedReassignment(

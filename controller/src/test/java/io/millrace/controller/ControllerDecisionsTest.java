@@ -427,9 +427,6 @@ class ControllerDecisionsTest {
                         new MetadataResult.TopicDeleted("orders", 3), new ControllerReply.TopicDeleted("orders", 3, 7)),
                 Map.entry(new MetadataResult.BrokerRegistered("c"), new ControllerReply.BrokerRegistered("c", 7)),
                 Map.entry(
-                        new MetadataResult.ProducerIdsAllocated(7_000, 1_000),
-                        new ControllerReply.ProducerIdsAllocated(7_000, 1_000, 7)),
-                Map.entry(
                         new MetadataResult.TopicAltered(
                                 new TopicMetadata("orders", 7, Samples.TOPIC_UUID, 1, List.of(List.of(2)))),
                         new ControllerReply.TopicAltered(
@@ -451,10 +448,10 @@ class ControllerDecisionsTest {
 
         assertThat(replies).allSatisfy((result, reply) -> assertThat(ControllerDecisions.replyFor(result, 7))
                 .isEqualTo(reply));
-        // A claim is not a request, so it has no reply.
+        // Claims and producer ids are not requested from the controller, so they have no reply.
         assertThat(replies.keySet().stream().<Class<?>>map(Object::getClass))
-                .hasSize(MetadataResult.class.getPermittedSubclasses().length - 1)
-                .doesNotContain(MetadataResult.Claimed.class);
+                .hasSize(MetadataResult.class.getPermittedSubclasses().length - 2)
+                .doesNotContain(MetadataResult.Claimed.class, MetadataResult.ProducerIdsAllocated.class);
     }
 
     private ControllerResult create(

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Join;
@@ -14,6 +15,7 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
@@ -25,7 +27,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -58,7 +64,7 @@ class ControllerSingletonTest {
     void brokerRegistersAndCreatesATopicThroughTheSingleton() {
         MetadataView view = new MetadataView();
         BrokerLiveness liveness = new BrokerLiveness();
-        KIT.spawn(liveness.tracker());
+        liveness.publish(new LiveBrokers(new TreeMap<>(Map.of(1, new TreeSet<>(Set.of("self"))))));
         ActorRef<ReplicaMessage> metadata = KIT.spawn(Behaviors.receiveMessage(message -> {
             MetadataReplica.Propose proposal = (MetadataReplica.Propose) message;
             ClusterMetadata before = view.current();
@@ -69,18 +75,26 @@ class ControllerSingletonTest {
                             proposal.requestId(), applied.next().appliedIndex(), applied.result()));
             return Behaviors.same();
         }));
-        ActorRef<ControllerCommand> controller = ControllerSingleton.start(
-                KIT.system(),
-                Controller.create(
-                        1,
-                        metadata::tell,
-                        NoReplicas.INSTANCE,
-                        view,
-                        liveness,
-                        Samples.configuration(() -> ControllerSettings.DEFAULT),
-                        () -> UUID.randomUUID().toString(),
-                        Clock.systemUTC()));
+        Behavior<ControllerCommand> behavior = Controller.create(
+                1,
+                metadata::tell,
+                NoReplicas.INSTANCE,
+                view,
+                liveness,
+                Samples.configuration(() -> ControllerSettings.DEFAULT),
+                () -> UUID.randomUUID().toString(),
+                Clock.systemUTC());
+        CompletableFuture<ControllerSingleton> singleton = new CompletableFuture<>();
+        ActorRef<String> parent = KIT.spawn(Behaviors.setup(context -> {
+            singleton.complete(new ControllerSingleton(context, 1, behavior));
+            return Behaviors.receiveMessage(stop -> {
+                singleton.join().stop();
+                return Behaviors.same();
+            });
+        }));
         TestProbe<ControllerReply> replies = KIT.createTestProbe();
+        ActorRef<ControllerCommand> controller =
+                replies.awaitAssert(TIMEOUT, () -> singleton.join().local().orElseThrow());
 
         controller.tell(new ControllerCommand.RegisterBroker(
                 Optional.empty(),
@@ -91,14 +105,11 @@ class ControllerSingletonTest {
                 replies.getRef()));
         assertThat(replies.receiveMessage(TIMEOUT)).isInstanceOf(ControllerReply.BrokerRegistered.class);
 
-        replies.awaitAssert(TIMEOUT, () -> {
-            assertThat(liveness.isAlive(1)).isTrue();
-            return true;
-        });
-        assertThat(liveness.current().otherMembersWithId(1, BrokerLiveness.addressOf(KIT.system())))
-                .isEmpty();
         controller.tell(new ControllerCommand.CreateTopic(
                 "orders", 3, 1, List.of(), Map.of(), TIMEOUT.toMillis(), replies.getRef()));
         assertThat(replies.receiveMessage(TIMEOUT)).isInstanceOf(ControllerReply.TopicCreated.class);
+
+        parent.tell("stop");
+        replies.expectTerminated(controller, TIMEOUT);
     }
 }

@@ -28,8 +28,7 @@ class ReplyFormatterTest {
     void formatsTypicalReplies() {
         assertThat(ReplyFormatter.format(new ControllerReply.Rejected("broker 4 is draining")))
                 .isEqualTo("rejected: broker 4 is draining");
-        assertThat(ReplyFormatter.format(new ControllerReply.ProducerIdsAllocated(9_000, 1_000, 9)))
-                .isEqualTo("ids 9000 to 9999");
+
         assertThat(ReplyFormatter.format(new ControllerReply.UnknownPartition("orders", 9, 3)))
                 .isEqualTo("rejected: unknown partition orders-9; the topic has 3 partitions");
     }

@@ -1,19 +1,12 @@
 package io.millrace.benchmarks.micro;
 
-import akka.actor.ExtendedActorSystem;
-import akka.actor.typed.ActorSystem;
-import akka.actor.typed.javadsl.Adapter;
-import akka.actor.typed.javadsl.Behaviors;
-import com.typesafe.config.ConfigFactory;
 import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
-import io.millrace.partition.replica.api.ReplicaSerializer;
-import java.io.NotSerializableException;
+import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -27,10 +20,9 @@ import org.openjdk.jmh.annotations.Param;
 import org.openjdk.jmh.annotations.Scope;
 import org.openjdk.jmh.annotations.Setup;
 import org.openjdk.jmh.annotations.State;
-import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
-/** A benchmark of serializing and deserializing one AppendEntries message, with a buffer like Artery's. */
+/** A benchmark of serializing and deserializing one AppendEntries message, as a peer connection does. */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
@@ -45,52 +37,30 @@ public class SerializerBenchmark {
     public int entryBytes;
 
     private final ByteBuffer out = ByteBuffer.allocateDirect(FRAME_BYTES);
-    private final ByteBuffer in = ByteBuffer.allocateDirect(FRAME_BYTES);
-    private String manifest = "";
+    private final ByteBuffer in = ByteBuffer.allocate(FRAME_BYTES);
 
     @SuppressWarnings("NullAway.Init") // Set by start().
-    private ActorSystem<Void> system;
+    private Message message;
 
-    @SuppressWarnings("NullAway.Init") // Set by start().
-    private ReplicaSerializer serializer;
-
-    @SuppressWarnings("NullAway.Init") // Set by start().
-    private PeerMessage message;
-
-    /** Starts an actor system, which is needed to serialize actor references. */
+    /** Creates the message and its encoding. */
     @Setup
     public void start() {
-        system = ActorSystem.create(
-                Behaviors.empty(),
-                "benchmark",
-                ConfigFactory.parseString("akka.loglevel = OFF").withFallback(ConfigFactory.load()));
-        serializer = new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(system));
         Entry entry = new Entry(9, 4, EntryType.DATA, Payload.wrap(new byte[entryBytes]));
-        message = new PeerMessage(
-                "9b2e5c0e-6d0f-4a55-9c43-1f1f5f6c7a11",
-                system.ignoreRef(),
-                new Message.AppendRequest(new NodeId(1), new NodeId(2), 4, new LogPosition(8, 4), List.of(entry), 8));
-        manifest = serializer.manifest(message);
-        serializer.toBinary(message, in);
-        in.flip();
+        message = new Message.AppendRequest(new NodeId(1), new NodeId(2), 4, new LogPosition(8, 4), List.of(entry), 8);
+        in.put(write().flip()).flip();
     }
 
-    /** Terminates the actor system. */
-    @TearDown
-    public void stop() {
-        system.terminate();
-    }
-
-    /** Serializes the message, as the leader does. */
+    /** Serializes the message and copies it into a direct buffer, as the leader does. */
     @Benchmark
     public ByteBuffer write() {
-        serializer.toBinary(message, out.clear());
+        out.clear();
+        RaftMessageCodec.toBuffers(message).forEach(out::put);
         return out;
     }
 
-    /** Deserializes the message, as a follower does. */
+    /** Deserializes the message without copying its entry, as a follower does. */
     @Benchmark
-    public Object read() throws NotSerializableException {
-        return serializer.fromBinary(in.rewind(), manifest);
+    public Message read() {
+        return RaftMessageCodec.readWithoutCopy(in.rewind());
     }
 }

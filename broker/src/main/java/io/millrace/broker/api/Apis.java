@@ -119,6 +119,7 @@ public record Apis(
             TransactionCoordinatorClient transactions,
             InspectionService inspection,
             IntPredicate alive,
+            IntPredicate suspected,
             HealthService health,
             StatusExchange statuses,
             DiskReport disk,
@@ -196,8 +197,8 @@ public record Apis(
                 access,
                 backend.topics(),
                 backend.leaders(),
-                backend.alive(),
-                backend.health(),
+                backend.alive().and(backend.suspected().negate()),
+backend.health(),
                 settings.diskReserve(),
                 backend.disk());
         ConsumeApi consume = new ConsumeApi(backend.topics(), groups, fetch, errors);
@@ -243,7 +244,7 @@ public record Apis(
                         errors,
                         settings.partition().fetchBytesMax(),
                         executor),
-                new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
+                new MetadataApi(access, backend.topics(), leaders, backend.alive(), backend.suspected(), executor),
                 new SchedulerApi(
                         access,
                         backend.quotas().produce(),

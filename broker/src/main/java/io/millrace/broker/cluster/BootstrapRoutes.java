@@ -1,8 +1,6 @@
 package io.millrace.broker.cluster;
 
 import akka.actor.ExtendedActorSystem;
-import akka.actor.typed.javadsl.Adapter;
-import akka.cluster.typed.Cluster;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpEntities;
@@ -31,11 +29,9 @@ public final class BootstrapRoutes extends AllDirectives implements ManagementRo
     private static final int REQUEST_BYTES_MAX = 4_096;
 
     private final BootstrapService service;
-    private final Cluster cluster;
 
     public BootstrapRoutes(ExtendedActorSystem system) {
         this.service = system.settings().setup().get(BootstrapService.class).orElseThrow();
-        this.cluster = Cluster.get(Adapter.toTyped(system));
     }
 
     @Override
@@ -49,11 +45,11 @@ public final class BootstrapRoutes extends AllDirectives implements ManagementRo
 
     private BrokerStatus status(BootstrapService.StatusRequest request) {
         service.noteRequest(request);
-        return service.status(cluster);
+        return service.status();
     }
 
     private boolean support(BootstrapService.SupportRequest request) {
-        return service.support(request, BootstrapService.hasJoined(cluster), System.nanoTime());
+        return service.support(request, System.nanoTime());
     }
 
     private <Q extends BootstrapService.Request> Route json(

@@ -1,11 +1,6 @@
 package io.millrace.broker.cluster;
 
-import akka.actor.Address;
 import akka.actor.setup.Setup;
-import akka.cluster.ClusterEvent.CurrentClusterState;
-import akka.cluster.Member;
-import akka.cluster.MemberStatus;
-import akka.cluster.typed.Cluster;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
@@ -13,12 +8,11 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DataDirectory;
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.Endpoint;
-import io.millrace.partition.hosting.BrokerRole;
+import io.millrace.partition.raft.transport.PeerId;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -61,20 +55,28 @@ public final class BootstrapService extends Setup {
      * The request of {@code POST /bootstrap/v1/support}; the response is a boolean.
      *
      * @param brokerId the sender's id
-     * @param candidate the node id of the broker that wants to form the cluster
-     * @param clusterId the cluster to form again; empty to bootstrap a new one
+     * @param candidate the node id of the broker that wants to bootstrap a cluster
      */
-    record SupportRequest(int brokerId, String candidate, Optional<String> clusterId) implements Request {}
+    record SupportRequest(int brokerId, String candidate) implements Request {}
 
     private final String nodeId = UUID.randomUUID().toString();
     private final BrokerSettings settings;
     private final DataDirectory directory;
+    private final PeerId self;
+    private final BrokerLiveness liveness;
     private final Optional<BrokerTls> tls;
     private final Set<Endpoint> callers = new HashSet<>();
     private String supported = "";
     private long supportedAtNanos;
 
-    public BootstrapService(BrokerSettings settings, DataDirectory directory, Optional<BrokerTls> tls) {
+    public BootstrapService(
+            BrokerSettings settings,
+            DataDirectory directory,
+            Optional<BrokerTls> tls,
+            PeerId self,
+            BrokerLiveness liveness) {
+        this.self = self;
+        this.liveness = liveness;
         this.settings = settings;
         this.directory = directory;
         this.tls = tls;
@@ -92,15 +94,7 @@ public final class BootstrapService extends Setup {
         return directory;
     }
 
-    BrokerStatus status(Cluster cluster) {
-        List<BrokerStatus.Node> members = new ArrayList<>();
-        CurrentClusterState state = cluster.state();
-        for (Member member : state.getMembers()) {
-            boolean available = member.status().equals(MemberStatus.up())
-                    && !state.getUnreachable().contains(member);
-            BrokerRole.brokerIn(member.getRoles())
-                    .ifPresent(id -> members.add(new BrokerStatus.Node(id, endpoint(member.address()), available)));
-        }
+    BrokerStatus status() {
         return new BrokerStatus(
                 nodeId,
                 settings.brokerId(),
@@ -109,7 +103,8 @@ public final class BootstrapService extends Setup {
                 endpoint(settings.http().advertised()),
                 settings.cluster().metadataVoters(),
                 directory.cluster(),
-                members);
+                Optional.of(self),
+                liveness.current().ids().size());
     }
 
     StatusRequest statusRequest(OptionalInt expectedBrokerId) {
@@ -138,14 +133,12 @@ public final class BootstrapService extends Setup {
 
     /**
      * Grants support to one candidate at a time, so that two candidates cannot both have a majority.
-     *
-     * @param joined whether this broker is a member of an Akka cluster
      */
-    synchronized boolean support(SupportRequest request, boolean joined, long nowNanos) {
+    synchronized boolean support(SupportRequest request, long nowNanos) {
         boolean promisedToOther = !supported.isEmpty()
                 && !supported.equals(request.candidate())
                 && nowNanos - supportedAtNanos < SUPPORT_DURATION.toNanos();
-        if (joined || promisedToOther || !request.clusterId().equals(directory.clusterId())) {
+        if (promisedToOther || directory.cluster().isPresent()) {
             return false;
         }
         supported = request.candidate();
@@ -153,17 +146,7 @@ public final class BootstrapService extends Setup {
         return true;
     }
 
-    static boolean hasJoined(Cluster cluster) {
-        return !cluster.selfMember().status().equals(MemberStatus.removed());
-    }
-
     static Endpoint endpoint(HostPort address) {
         return new Endpoint(address.host(), address.port());
-    }
-
-    /** Akka keeps the brackets of an IPv6 literal in the host. */
-    static Endpoint endpoint(Address address) {
-        String host = address.getHost().orElseThrow().replaceAll("^\\[|]$", "");
-        return new Endpoint(host, address.getPort().orElseThrow());
     }
 }

@@ -2,12 +2,11 @@ package io.millrace.broker.cluster;
 
 import io.millrace.broker.storage.ClusterRecord;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.partition.raft.transport.PeerId;
 import java.util.Collections;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 
 /**
  * The status that a broker reports to peers that are looking for a cluster.
@@ -16,7 +15,8 @@ import java.util.stream.Collectors;
  * @param http its advertised HTTP address
  * @param configuredVoters its setting {@code cluster.metadata-voters}
  * @param cluster the cluster that its data directory belongs to; empty for a new directory
- * @param members the members of the Akka cluster that it has joined, including itself; empty if it has joined none
+ * @param peer the address of its replication port; empty if it runs Millrace 1.0.0
+ * @param liveBrokers the number of serving brokers that it can reach, including itself
  */
 record BrokerStatus(
         String nodeId,
@@ -26,18 +26,11 @@ record BrokerStatus(
         Endpoint http,
         Set<Integer> configuredVoters,
         Optional<ClusterRecord> cluster,
-        List<Node> members) {
-    /**
-     * A member of an Akka cluster.
-     *
-     * @param address the address of its cluster port
-     * @param available whether it is up and reachable
-     */
-    record Node(int brokerId, Endpoint address, boolean available) {}
+        Optional<PeerId> peer,
+        int liveBrokers) {
 
     BrokerStatus {
         configuredVoters = Collections.unmodifiableSet(new TreeSet<>(configuredVoters));
-        members = List.copyOf(members);
     }
 
     Optional<String> clusterId() {
@@ -58,14 +51,5 @@ record BrokerStatus(
                 + clusterId().orElseThrow() + ", according to broker " + brokerId + " at " + http
                 + ". If this broker is a survivor in that plan, run 'millrace recover --confirm' here too."
                 + " Otherwise move the directory away, keep it, and start with an empty one; see docs/guides/recovery.md";
-    }
-
-    /** Returns the ids of the available members, or an empty set if this broker is not one of them. */
-    Set<Integer> availableBrokers() {
-        Set<Integer> ids = members.stream()
-                .filter(Node::available)
-                .map(Node::brokerId)
-                .collect(Collectors.toCollection(TreeSet::new));
-        return ids.contains(brokerId) ? ids : Set.of();
     }
 }

@@ -1,22 +1,20 @@
 package io.millrace.broker.cluster;
 
-import akka.actor.Address;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Join;
 import akka.discovery.Discovery;
 import akka.discovery.Lookup;
 import akka.discovery.ServiceDiscovery;
 import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.storage.ClusterRecord;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.partition.raft.transport.PeerConnections;
+import io.millrace.partition.raft.transport.PeerId;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.Collections;
@@ -35,14 +33,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The actor that gets a starting broker into its cluster. It probes the seeds and the peers in the data directory,
- * performs the steps that {@link FormationRules} chooses, and stops when the broker has joined. It never gives up.
+ * The actor that finds this broker's cluster and peers over HTTP, and performs the steps that {@link FormationRules}
+ * chooses. It never gives up.
+ *
+ * <p>A serving broker keeps probing the registered brokers that it cannot reach. That finds them when they return, and
+ * keeps one with an empty data directory from bootstrapping; see {@link BootstrapService#noteRequest}.
  */
 public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Command> {
     private static final Duration PROBE_INTERVAL = Duration.ofMillis(250);
     private static final Duration DNS_INTERVAL = Duration.ofSeconds(1);
     private static final Duration DNS_TIMEOUT = Duration.ofSeconds(3);
-    private static final Duration JOIN_RETRY_INTERVAL = Duration.ofSeconds(1);
 
     /** A wait is not logged before the first probes have had time to return. */
     private static final Duration QUIET_PERIOD = Duration.ofSeconds(1);
@@ -61,61 +61,72 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
 
     private record Supported(FormationRules rules, List<BrokerStatus> supporters) implements Command {}
 
-    private record Checked(Endpoint peer, List<Endpoint> unreachable) implements Command {}
-
     private final BootstrapService service;
     private final BrokerSettings.Cluster settings;
     private final Consumer<RuntimeException> onRefusal;
-    private final Cluster cluster;
+    private final PeerConnections connections;
+    private final Runnable onChecked;
     private final PeerClient client;
 
     private final Map<Endpoint, BrokerStatus> responses = new HashMap<>();
     private final Set<Endpoint> probesInFlight = new HashSet<>();
     private Set<Endpoint> resolved = Set.of();
     private long searchStartNanos = System.nanoTime();
-    private long nextJoinNanos = System.nanoTime();
 
     /** Whether a step is in progress. No other step starts meanwhile. */
     private boolean busy;
 
     private String loggedReason = "";
+    private boolean checked;
+
+    /** The foreign cluster id that was last logged for each registered broker. */
+    private final Map<Integer, String> loggedForeign = new HashMap<>();
 
     /**
      * Creates the behavior. Spawn it once the HTTP port is open.
      *
+     * @param onChecked called once, when the broker knows its cluster and has found no reason to exit
      * @param onRefusal receives an {@link InvalidSettingsException} or a {@link StartupException} if the broker must
      *     exit
      */
-    public static Behavior<Command> create(BootstrapService service, Consumer<RuntimeException> onRefusal) {
+    public static Behavior<Command> create(
+            BootstrapService service,
+            PeerConnections connections,
+            Runnable onChecked,
+            Consumer<RuntimeException> onRefusal) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(Tick.PROBE, Duration.ZERO, PROBE_INTERVAL);
             if (service.settings().cluster().seedsDns().isPresent()) {
                 timers.startTimerWithFixedDelay(Tick.RESOLVE, Duration.ZERO, DNS_INTERVAL);
             }
-            return new ClusterFormation(context, service, onRefusal);
+            return new ClusterFormation(context, service, connections, onChecked, onRefusal);
         }));
     }
 
     private ClusterFormation(
-            ActorContext<Command> context, BootstrapService service, Consumer<RuntimeException> onRefusal) {
+            ActorContext<Command> context,
+            BootstrapService service,
+            PeerConnections connections,
+            Runnable onChecked,
+            Consumer<RuntimeException> onRefusal) {
         super(context);
+        context.setLoggerName(ClusterFormation.class);
         this.service = service;
         this.settings = service.settings().cluster();
         this.onRefusal = onRefusal;
-        this.cluster = Cluster.get(context.getSystem());
+        this.connections = connections;
+        this.onChecked = onChecked;
         this.client = new PeerClient(context.getSystem(), service.tls());
     }
 
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Command.class, any -> BootstrapService.hasJoined(cluster), any -> Behaviors.stopped())
                 .onMessageEquals(Tick.PROBE, this::onProbe)
                 .onMessageEquals(Tick.RESOLVE, this::onResolve)
                 .onMessage(Probed.class, this::onProbed)
                 .onMessage(Resolved.class, this::onResolved)
                 .onMessage(Supported.class, this::onSupported)
-                .onMessage(Checked.class, this::onChecked)
                 .build();
     }
 
@@ -130,24 +141,44 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     /** Returns every address to probe, with the broker that is registered there. */
     private Map<Endpoint, OptionalInt> contacts() {
         Map<Endpoint, OptionalInt> contacts = new HashMap<>();
-        seeds().forEach(seed -> contacts.put(seed, OptionalInt.empty()));
-        resolved.forEach(address -> contacts.put(address, OptionalInt.empty()));
+        boolean searching = isSearching();
+        if (searching) {
+            seeds().forEach(seed -> contacts.put(seed, OptionalInt.empty()));
+            resolved.forEach(address -> contacts.put(address, OptionalInt.empty()));
+        }
         Optional<String> clusterId = service.directory().clusterId();
         Stream<ClusterRecord> ofPeers = responses.values().stream()
                 .filter(peer -> peer.clusterId().equals(clusterId))
                 .flatMap(peer -> peer.cluster().stream());
         Stream.concat(service.directory().cluster().stream(), ofPeers)
                 .forEach(known -> known.members().httpEndpoints().forEach((id, address) -> {
-                    if (id != service.settings().brokerId()) {
+                    if (id == service.settings().brokerId()) {
+                        if (searching
+                                && !address.equals(BootstrapService.endpoint(
+                                        service.settings().http().advertised()))) {
+                            contacts.put(address, OptionalInt.empty()); // finds another process with this broker's id
+                        }
+                    } else if (searching || !connections.routes().containsKey(id)) {
                         contacts.put(address, OptionalInt.of(id));
                     }
                 }));
         return contacts;
     }
 
+    /** Returns whether this broker is starting, or cannot reach a majority of the brokers that it knows. */
+    private boolean isSearching() {
+        int known = service.directory()
+                .cluster()
+                .map(cluster -> cluster.members().brokerIds().size())
+                .orElse(0);
+        return !checked
+                || !service.directory().isRegistered()
+                || 1 + connections.routes().size() <= known / 2;
+    }
+
     private Behavior<Command> onProbe() {
         contacts().forEach((contact, expected) -> {
-            if (probesInFlight.add(contact)) {
+            if (!isConnected(contact) && probesInFlight.add(contact)) {
                 getContext()
                         .pipeToSelf(
                                 client.status(contact, service.statusRequest(expected)),
@@ -157,13 +188,32 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         return decide();
     }
 
+    /** Returns whether the process that last responded at this address is this broker or a live peer. */
+    private boolean isConnected(Endpoint contact) {
+        Optional<PeerId> last = Optional.ofNullable(responses.get(contact))
+                .filter(status -> status.cluster().isPresent())
+                .flatMap(BrokerStatus::peer);
+        return last.filter(peer -> peer.equals(connections.self())
+                        || connections.routes().values().stream()
+                                .anyMatch(route -> route.peer().equals(peer)))
+                .isPresent();
+    }
+
     private Behavior<Command> onProbed(Probed probed) {
+        if (checked) {
+            probed.status().ifPresent(peer -> contacts()
+                    .getOrDefault(probed.contact(), OptionalInt.empty())
+                    .ifPresent(id -> logIfForeign(id, peer)));
+        }
         probesInFlight.remove(probed.contact());
         responses.compute(probed.contact(), (contact, old) -> probed.status().orElse(null));
         return decide();
     }
 
     private Behavior<Command> onResolve() {
+        if (!isSearching()) {
+            return this;
+        }
         BrokerSettings.SeedsDns dns = settings.seedsDns().orElseThrow();
         Lookup lookup = dns.port().isPresent()
                 ? Lookup.create(dns.name())
@@ -201,7 +251,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         if (busy) {
             return this;
         }
-        BrokerStatus self = service.status(cluster);
+        BrokerStatus self = service.status();
         if (self.cluster().isEmpty() && settings.seedsDns().isPresent() && resolved.isEmpty()) {
             return waitBecause(
                     "DNS has no addresses for " + settings.seedsDns().get().name());
@@ -221,58 +271,43 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
                     .getLog()
                     .info("Found cluster {}", adopt.cluster().identity().clusterId());
             return bind(adopt.cluster()) ? decide() : Behaviors.stopped();
-        } else if (step instanceof FormationRules.Join join) {
-            checkMembers(self, join.peer());
+        } else if (step instanceof FormationRules.Connect connect) {
+            connect(connect);
+            return waitBecause(connect.problem());
         } else {
             requestSupport(self, rules);
         }
         return this;
     }
 
-    /**
-     * A broker joins only if it can reach every available member. Otherwise the split brain resolver would remove it
-     * together with the member that it cannot reach, at every attempt.
-     */
-    private void checkMembers(BrokerStatus self, BrokerStatus peer) {
-        if (System.nanoTime() - nextJoinNanos < 0) {
-            return;
+    private void connect(FormationRules.Connect step) {
+        step.peers().forEach(connections::addPeer);
+        if (step.checked() && !checked) {
+            checked = true;
+            onChecked.run();
         }
-        List<BrokerStatus.Node> available =
-                peer.members().stream().filter(BrokerStatus.Node::available).toList();
-        Endpoint target = available.stream()
-                .filter(node -> node.brokerId() == peer.brokerId())
-                .findFirst()
-                .orElseThrow()
-                .address();
-        List<Endpoint> others = available.stream()
-                .filter(node -> node.brokerId() != self.brokerId())
-                .map(BrokerStatus.Node::address)
-                .toList();
-        busy = true;
-        getContext()
-                .pipeToSelf(
-                        filter(others, port -> client.canConnect(port).thenApply(connected -> !connected)),
-                        (unreachable, failure) -> new Checked(target, failure == null ? unreachable : others));
     }
 
-    /** Akka does not retry the join by itself, so every attempt goes to a peer whose cluster id was just checked. */
-    private Behavior<Command> onChecked(Checked checked) {
-        busy = false;
-        nextJoinNanos = System.nanoTime() + JOIN_RETRY_INTERVAL.toNanos();
-        if (!checked.unreachable().isEmpty()) {
-            return waitBecause("cannot connect to the members at " + checked.unreachable());
-        }
-        String host = HostPort.uriHost(checked.peer().host());
-        cluster.manager()
-                .tell(Join.create(new Address(
-                        "akka", settings.name(), host, checked.peer().port())));
-        return this;
+    private void logIfForeign(int brokerId, BrokerStatus peer) {
+        peer.clusterId()
+                .filter(id -> !peer.clusterId().equals(service.directory().clusterId()))
+                .ifPresent(id -> {
+                    if (!id.equals(loggedForeign.put(brokerId, id))) {
+                        getContext()
+                                .getLog()
+                                .error(
+                                        "The address of broker {} leads to another cluster, {}, which is ignored. If broker {} lost its data"
+                                                + " directory, stop it, empty the directory and start it with millrace.cluster.seeds set",
+                                        brokerId,
+                                        id,
+                                        brokerId);
+                    }
+                });
     }
 
     private void requestSupport(BrokerStatus self, FormationRules rules) {
-        BootstrapService.SupportRequest request =
-                new BootstrapService.SupportRequest(self.brokerId(), self.nodeId(), self.clusterId());
-        if (!service.support(request, false, System.nanoTime())) {
+        BootstrapService.SupportRequest request = new BootstrapService.SupportRequest(self.brokerId(), self.nodeId());
+        if (!service.support(request, System.nanoTime())) {
             return;
         }
         Map<String, Endpoint> addresses = new HashMap<>();
@@ -289,33 +324,32 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
 
     private Behavior<Command> onSupported(Supported supported) {
         busy = false;
-        boolean isNew = service.directory().cluster().isEmpty();
+
         boolean clusterMayExist = responses.values().stream()
                         .anyMatch(peer -> peer.cluster().isPresent())
                 || !Collections.disjoint(client.securityMismatches(), contacts().keySet());
-        if (!supported.rules().isSupportedBy(supported.supporters()) || (isNew && clusterMayExist)) {
+        if (!supported.rules().isSupportedBy(supported.supporters()) || clusterMayExist) {
             return this;
         }
-        if (isNew) {
-            ClusterRecord created =
-                    supported.rules().newCluster(UUID.randomUUID().toString(), supported.supporters());
-            if (!bind(created)) {
-                return Behaviors.stopped();
-            }
-            getContext()
-                    .getLog()
-                    .info(
-                            "Bootstrapped cluster {} with the metadata voters {}",
-                            created.identity().clusterId(),
-                            created.identity().initialVoters());
+
+        ClusterRecord created = supported.rules().newCluster(UUID.randomUUID().toString(), supported.supporters());
+        if (!bind(created)) {
+            return Behaviors.stopped();
         }
-        cluster.manager().tell(Join.create(cluster.selfMember().address()));
-        return Behaviors.stopped();
+        getContext()
+                .getLog()
+                .info(
+                        "Bootstrapped cluster {} with the metadata voters {}",
+                        created.identity().clusterId(),
+                        created.identity().initialVoters());
+        return decide();
     }
 
     private boolean bind(ClusterRecord record) {
         try {
             service.directory().bind(record);
+            searchStartNanos = System.nanoTime(); // the peers need a moment to bind too
+
             return true;
         } catch (StartupException e) {
             onRefusal.accept(e);

@@ -2,13 +2,11 @@ package io.millrace.broker.cluster;
 
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Down;
 import java.util.Optional;
 
 /**
- * The removal of this broker from the cluster because a majority could not reach it. A removed broker stops and
- * restarts.
+ * The shutdown of a broker that has received gossip in which it is Down. The other brokers avoid sending that (decision
+ * 061), so this is rare. The broker restarts.
  */
 public final class ClusterRemoval {
     private ClusterRemoval() {}
@@ -20,11 +18,5 @@ public final class ClusterRemoval {
         return CoordinatedShutdown.get(system)
                 .getShutdownReason()
                 .equals(Optional.of(CoordinatedShutdown.clusterDowningReason()));
-    }
-
-    /** Downs this broker, which then stops as if it had been removed. {@code Main} restarts it. */
-    static void downSelf(ActorSystem<?> system) {
-        Cluster cluster = Cluster.get(system);
-        cluster.manager().tell(Down.apply(cluster.selfMember().address()));
     }
 }

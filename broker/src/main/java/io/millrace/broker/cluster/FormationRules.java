@@ -4,6 +4,7 @@ import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.broker.storage.ClusterRecord;
 import io.millrace.broker.storage.KnownMembers;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.partition.raft.transport.PeerId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -17,8 +18,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The rules that choose the next step of a broker that has not joined an Akka cluster, based on what its peers report
- * (decision 036). The class is pure.
+ * The rules that choose the next step of a broker that looks for its cluster, based on what its peers report (decision
+ * 036). The class is pure.
  *
  * <pre>
  *  data directory   peers                                     step
@@ -26,16 +27,19 @@ import java.util.stream.Stream;
  *  new              one has other security settings           wait, because it may belong to a cluster
  *  new              all are new, and a quorum responds        bootstrap a new cluster
  *  bound            one has replaced this cluster (056)       exit
- *  bound            one of the same cluster has joined        join it
- *  bound            none has joined, and a quorum responds    form the Akka cluster again
+ *  bound            one is serving with this broker's id      exit
+ *  bound            otherwise                                 connect to those of the same cluster
  * </pre>
  *
- * <p>A broker therefore has its cluster id on disk before it joins, and it joins only brokers with the same id. The
- * configuration selects the voters only for a bootstrap.
+ * <p>A broker therefore has its cluster id on disk before it connects, and it connects only to brokers with the same id.
+ * The configuration selects the voters only for a bootstrap.
  */
 final class FormationRules {
     /** How long a quorum waits for contacts that do not respond, since they may be starting. */
     static final Duration WAIT_FOR_ALL = Duration.ofSeconds(5);
+
+    /** How long a restarted broker waits for silent contacts, which could report that it is fenced. */
+    static final Duration WAIT_FOR_REFUSAL = Duration.ofSeconds(2);
 
     sealed interface Step {}
 
@@ -51,9 +55,15 @@ final class FormationRules {
 
     record Adopt(ClusterRecord cluster) implements Step {}
 
-    record Join(BrokerStatus peer) implements Step {}
+    /**
+     * Open peer connections.
+     *
+     * @param checked whether the search for a reason to refuse has lasted long enough for the broker to start serving
+     * @param problem the message to log if the peers are not a majority; otherwise empty
+     */
+    record Connect(List<PeerId> peers, boolean checked, String problem) implements Step {}
 
-    /** Ask the peers for their support, then start an Akka cluster, and bootstrap if the directory is new. */
+    /** Ask the peers for their support, and then bootstrap a cluster. */
     record Form() implements Step {}
 
     private final BrokerStatus self;
@@ -103,9 +113,19 @@ final class FormationRules {
         for (BrokerStatus peer : peers) {
             if (peer.hasReplacedClusterOf(self)) {
                 return new Refuse(peer.fencingMessage());
+            } else if (peer.peer().isEmpty()
+                    && self.liveBrokers() == 0
+                    && (self.cluster().isEmpty() || isCompatible(peer))
+                    && !isClusterServing()) {
+                return new Refuse(
+                        describe(peer)
+                                + " runs Millrace 1.0.0, which cannot form a cluster with this version; stop all brokers, and then upgrade them");
             }
         }
-        Optional<Step> step = self.cluster().isEmpty() ? adopt() : join().or(this::refuseForeignSeed);
+        if (self.cluster().isPresent()) {
+            return refuseDuplicateId().or(this::refuseForeignSeed).orElseGet(() -> connect(searched));
+        }
+        Optional<Step> step = adopt();
         if (step.isPresent()) {
             return step.get();
         }
@@ -114,7 +134,7 @@ final class FormationRules {
                 .map(Endpoint::toString)
                 .sorted()
                 .toList();
-        if (self.cluster().isEmpty() && !mismatched.isEmpty()) {
+        if (!mismatched.isEmpty()) {
             return new Wait("the security settings of the brokers at " + mismatched + " do not match this broker's."
                     + " They may belong to a cluster already, so this broker does not bootstrap one. Correct the"
                     + " settings, or stop those brokers");
@@ -124,11 +144,10 @@ final class FormationRules {
             return new Wait(missingQuorum(present));
         }
         boolean allRespond = responses.keySet().containsAll(contacts);
-        boolean waited = (allRespond || searched.compareTo(WAIT_FOR_ALL) >= 0)
-                && (self.cluster().isPresent() || searched.compareTo(bootstrapDelay) >= 0);
+        boolean waited =
+                (allRespond || searched.compareTo(WAIT_FOR_ALL) >= 0) && searched.compareTo(bootstrapDelay) >= 0;
         int lowest = present.stream()
-                .filter(status -> status.cluster().isPresent()
-                        || status.configuredVoters().contains(status.brokerId()))
+                .filter(status -> status.configuredVoters().contains(status.brokerId()))
                 .mapToInt(BrokerStatus::brokerId)
                 .min()
                 .orElseThrow();
@@ -157,8 +176,7 @@ final class FormationRules {
                 return refuse("the seeds belong to different clusters: " + describeWithCluster(first) + ", "
                         + describeWithCluster(peer) + "; list the brokers of one cluster in millrace.cluster.seeds");
             } else if (peer.brokerId() == self.brokerId()) {
-                return refuse("broker id " + self.brokerId() + " is used by another broker, at " + peer.http()
-                        + "; set millrace.broker-id to a unique number");
+                return refuse(duplicateId(peer));
             }
         }
         ClusterRecord cluster = newest(bound);
@@ -178,11 +196,33 @@ final class FormationRules {
         return Optional.of(new Adopt(cluster));
     }
 
-    private Optional<Step> join() {
-        return peers.stream()
-                .filter(peer -> isCompatible(peer) && !peer.availableBrokers().isEmpty())
-                .min(Comparator.comparingInt(peer -> -peer.availableBrokers().size()))
-                .map(Join::new);
+    private Step connect(Duration searched) {
+        List<BrokerStatus> present = withSelf(eligiblePeers());
+        boolean hasMajority = self.liveBrokers() > 0
+                || isMajority(idsOf(present), newest(present).members().voters());
+        return new Connect(
+                eligiblePeers().stream().flatMap(peer -> peer.peer().stream()).toList(),
+                isClusterServing()
+                        || responses.keySet().containsAll(contacts)
+                        || searched.compareTo(WAIT_FOR_REFUSAL) >= 0,
+                hasMajority ? "" : missingQuorum(present));
+    }
+
+    private boolean isClusterServing() {
+        return peers.stream().anyMatch(peer -> isCompatible(peer) && peer.liveBrokers() > 0);
+    }
+
+    /** The other brokers connect to only one process with each id. The one that they have left out exits. */
+    private Optional<Step> refuseDuplicateId() {
+        return eligiblePeers().stream()
+                .filter(peer -> peer.brokerId() == self.brokerId() && peer.liveBrokers() > self.liveBrokers())
+                .findFirst()
+                .flatMap(peer -> refuse(duplicateId(peer)));
+    }
+
+    private static String duplicateId(BrokerStatus peer) {
+        return "broker id " + peer.brokerId() + " is used by another broker, at " + peer.http()
+                + "; set millrace.broker-id to a unique number";
     }
 
     /**
@@ -190,8 +230,10 @@ final class FormationRules {
      * through them, and must not stop because a seed's address was reused.
      */
     private Optional<Step> refuseForeignSeed() {
-        if (!Set.of(self.brokerId())
-                .containsAll(self.cluster().orElseThrow().members().brokerIds())) {
+        if (self.liveBrokers() > 0
+                || isClusterServing()
+                || !Set.of(self.brokerId())
+                        .containsAll(self.cluster().orElseThrow().members().brokerIds())) {
             return Optional.empty();
         }
         return seeds.stream()
@@ -206,9 +248,7 @@ final class FormationRules {
 
     /** Returns the peers that could form a cluster with this broker. */
     List<BrokerStatus> eligiblePeers() {
-        return peers.stream()
-                .filter(peer -> isCompatible(peer) && peer.members().isEmpty())
-                .toList();
+        return peers.stream().filter(this::isCompatible).toList();
     }
 
     /** Returns whether this broker may form a cluster with the support of these peers. */
@@ -233,25 +273,18 @@ final class FormationRules {
     }
 
     /**
-     * A bootstrap needs a majority of the configured voters and of the seeds. Forming the Akka cluster again needs a
-     * majority of the voters or of all brokers. That rule can be lenient, because Akka membership affects only
-     * liveness, and it must be lenient, because the cached voters may be out of date.
+     * A bootstrap needs a majority of the configured voters and of the seeds.
      */
     private boolean hasQuorum(List<BrokerStatus> present) {
         Set<Integer> ids = idsOf(present);
-        if (self.cluster().isEmpty()) {
-            Set<String> nodes = present.stream().map(BrokerStatus::nodeId).collect(Collectors.toSet());
-            long seedsPresent = seeds.stream()
-                    .flatMap(seed -> Stream.ofNullable(responses.get(seed)))
-                    .filter(seed -> nodes.contains(seed.nodeId()))
-                    .count();
-            return self.configuredVoters().contains(self.brokerId())
-                    && isMajority(ids, self.configuredVoters())
-                    && (seeds.isEmpty() || seedsPresent > seeds.size() / 2);
-        }
-        KnownMembers members = newest(present).members();
-        return Stream.of(members.voters(), members.targetVoters(), members.brokerIds())
-                .anyMatch(group -> isMajority(ids, group));
+        Set<String> nodes = present.stream().map(BrokerStatus::nodeId).collect(Collectors.toSet());
+        long seedsPresent = seeds.stream()
+                .flatMap(seed -> Stream.ofNullable(responses.get(seed)))
+                .filter(seed -> nodes.contains(seed.nodeId()))
+                .count();
+        return self.configuredVoters().contains(self.brokerId())
+                && isMajority(ids, self.configuredVoters())
+                && (seeds.isEmpty() || seedsPresent > seeds.size() / 2);
     }
 
     private String missingQuorum(List<BrokerStatus> present) {

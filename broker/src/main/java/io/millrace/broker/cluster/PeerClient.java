@@ -44,7 +44,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The client side of the bootstrap protocol, and probes of other brokers' cluster ports. Thread-safe. The futures never
+ * The client side of the bootstrap protocol. Thread-safe. The futures never
  * fail, and complete within a few seconds.
  *
  * <p>In a secure cluster it uses HTTPS with this broker's certificate, and accepts only responses from a broker whose
@@ -56,7 +56,6 @@ final class PeerClient {
     private static final Logger LOG = LoggerFactory.getLogger(PeerClient.class);
     private static final int CONNECT_TIMEOUT_MILLIS = 2_000;
     private static final int READ_TIMEOUT_MILLIS = 5_000;
-    private static final int CLOSE_TIMEOUT_MILLIS = 500;
     private static final int RESPONSE_BYTES_MAX = 1 << 20;
     private static final int MISMATCHES_MAX = 1_024;
     private static final int MESSAGE_CHARS_MAX = 300;
@@ -69,20 +68,13 @@ final class PeerClient {
     private final Set<Endpoint> mismatches = ConcurrentHashMap.newKeySet();
     private final RateLimitedLog mismatchLog = new RateLimitedLog(LOG);
 
-    /** The local address of connections to cluster ports; empty lets the system choose. */
-    private final String outboundHost;
-
     PeerClient(ActorSystem<?> system, Optional<BrokerTls> tls) {
-        this(
-                system.dispatchers().lookup(DispatcherSelector.blocking()),
-                system.settings().config().getString("akka.remote.artery.advanced.tcp.outbound-client-hostname"),
-                tls);
+        this(system.dispatchers().lookup(DispatcherSelector.blocking()), tls);
     }
 
-    PeerClient(Executor blocking, String outboundHost, Optional<BrokerTls> tls) {
+    PeerClient(Executor blocking, Optional<BrokerTls> tls) {
         this.blocking = blocking;
         this.tls = tls;
-        this.outboundHost = outboundHost;
     }
 
     /** Returns the peer's status, or empty if no Millrace broker responds at that HTTP address. */
@@ -106,46 +98,6 @@ final class PeerClient {
                 () -> post(peer, "support", request, Boolean.class, (granted, id) -> id == brokerId)
                         .orElse(false),
                 blocking);
-    }
-
-    /** Returns whether a cluster port accepts connections from this broker. */
-    CompletableFuture<Boolean> canConnect(Endpoint port) {
-        return CompletableFuture.supplyAsync(
-                () -> {
-                    try (Socket socket = new Socket()) {
-                        connect(socket, port);
-                        return true;
-                    } catch (IOException e) {
-                        return false;
-                    }
-                },
-                blocking);
-    }
-
-    /**
-     * Returns whether no process listens on a cluster port, that is, the host refuses the connection or a proxy closes
-     * it at once. The kernel still accepts connections for a slow or paused process, and an unreachable host does not
-     * respond at all.
-     */
-    CompletableFuture<Boolean> isClosed(Endpoint port) {
-        return CompletableFuture.supplyAsync(
-                () -> {
-                    try (Socket socket = new Socket()) {
-                        connect(socket, port);
-                        socket.setSoTimeout(CLOSE_TIMEOUT_MILLIS);
-                        return socket.getInputStream().read() < 0;
-                    } catch (IOException e) {
-                        return e instanceof ConnectException;
-                    }
-                },
-                blocking);
-    }
-
-    private void connect(Socket socket, Endpoint port) throws IOException {
-        if (!outboundHost.isEmpty()) {
-            socket.bind(new InetSocketAddress(outboundHost, 0));
-        }
-        socket.connect(new InetSocketAddress(port.host(), port.port()), CONNECT_TIMEOUT_MILLIS);
     }
 
     /** @param isFrom tests whether a response may come from the broker with the id in the server's certificate */

@@ -1,11 +1,9 @@
 /**
- * Cluster formation and membership (decisions 036 and 038).
+ * Cluster formation (decision 036), and the setup of the ports between brokers.
  *
  * <p>Start with {@code ClusterFormation}, which finds or bootstraps the cluster over HTTP, following the pure
- * {@code FormationRules}. After the join, {@code CrashDetector} removes members whose process has exited. Three
- * watchdogs restart the broker in the states from which Akka Cluster does not recover by itself.
- *
- * <p>Akka membership affects only liveness. The controller and Raft manage the metadata voters.
+ * {@code FormationRules}. The peer connections and the metadata replica then start, and the Akka cluster follows in the
+ * package {@code membership}.
  */
 @NullMarked
 package io.millrace.broker.cluster;

@@ -152,6 +152,8 @@ public record BrokerSettings(
      * @param seedsDns the DNS name that lists the seeds, as an alternative to {@code seeds}
      * @param metadataVoters the initial voters, if this broker bootstraps a cluster
      * @param bootstrapDelay how long a new broker looks for an existing cluster before it may bootstrap one
+     * @param peerTimeout the silence after which another broker is unreachable
+     * @param rejoinDelay how long the cluster must be healthy before a detached broker restarts
      * @param metadataLogBytesMax the size above which the metadata log is truncated
      */
     public record Cluster(
@@ -166,6 +168,8 @@ public record BrokerSettings(
             Optional<SeedsDns> seedsDns,
             Set<Integer> metadataVoters,
             Duration bootstrapDelay,
+            Duration peerTimeout,
+            Duration rejoinDelay,
             long metadataLogBytesMax) {
         public Cluster {
             seeds = List.copyOf(seeds);

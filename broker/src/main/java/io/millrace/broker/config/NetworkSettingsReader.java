@@ -93,6 +93,8 @@ final class NetworkSettingsReader {
                 seedsDns,
                 voters,
                 config.durationBetween("cluster.bootstrap-delay", Duration.ZERO, Duration.ofMinutes(10)),
+                config.durationBetween("cluster.peer-timeout", Duration.ofMillis(500), Duration.ofMinutes(1)),
+                config.durationBetween("cluster.rejoin-delay", Duration.ofSeconds(5), Duration.ofDays(3_650)),
                 config.bytesBetween("cluster.metadata-log-size", 4 * KIB, 1L << 30));
     }
 

@@ -1,8 +1,9 @@
 package io.millrace.broker.replicas;
 
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.routing.PartitionTarget;
@@ -29,6 +30,10 @@ import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.RaftActor;
 import io.millrace.partition.raft.runtime.RaftGroup;
 import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.transport.PeerConnections;
+import io.millrace.partition.raft.transport.PeerMessaging;
+import io.millrace.partition.raft.transport.PeerRoute;
+import io.millrace.partition.raft.transport.RaftMessageCodec;
 import io.millrace.partition.replica.PartitionActor;
 import io.millrace.partition.replica.ReplicaSpec;
 import io.millrace.partition.replica.api.CompactionPolicy;
@@ -39,12 +44,12 @@ import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
- * The factory and router for replicas. It creates the behavior of each local replica, either a partition or the
- * metadata, and routes messages to all replicas through sharding.
+ * The factory and router for replicas. Local partitions run as sharded entities. The metadata replica is a plain actor,
+ * because the Akka cluster depends on it. Messages for other brokers use the peer connections. Thread-safe.
  */
 public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas {
     public static final long GROUPS_SEGMENT_BYTES = 4 << 20;
@@ -52,6 +57,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     /** The largest segment of the scheduler's payloads, which are not replayed. */
     public static final long PAYLOAD_SEGMENT_BYTES = 64 << 20;
 
+    private static final String SERVICE = "replica";
     private static final int METADATA_PROPOSALS_MAX = 1_000;
     /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
     private static final int METADATA_SEGMENTS = 4;
@@ -62,31 +68,74 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     private final MetadataView view;
     private final BrokerLiveness liveness;
     private final ActorRef<LeaderObserved> observer;
-    /** Set after construction, because replicas and sharding depend on each other. */
-    private volatile @Nullable ReplicaSharding sharding;
+    private final PeerConnections peers;
+    private final PeerMessaging messaging;
+    private final ActorRef<ReplicaMessage> metadataReplica;
+    private final ReplicaSharding sharding;
 
+    /**
+     * Starts the actors, as children of {@code parent}. No replica runs before it is sent a message.
+     *
+     * @param contextFor creates the replicas' context, which refers to this router
+     */
     public LocalReplicaHost(
+            ActorContext<?> parent,
             LiveSettings live,
             DataDirectory directory,
             MetadataView view,
             BrokerLiveness liveness,
-            ActorRef<LeaderObserved> observer) {
+            ActorRef<LeaderObserved> observer,
+            PeerConnections peers,
+            Function<PeerRouter, ReplicaContext> contextFor) {
         this.settings = live.get();
         this.live = live;
         this.directory = directory;
         this.view = view;
         this.liveness = liveness;
         this.observer = observer;
+        this.peers = peers;
+        this.messaging = PeerMessaging.of(parent.getSystem());
+        ReplicaContext context = contextFor.apply(this);
+        this.metadataReplica = parent.spawn(metadataHost(context), "metadata");
+        this.sharding = new ReplicaSharding(parent.getSystem(), settings.brokerId(), id -> behaviorOf(id, context));
+        messaging.registerAll(
+                SERVICE,
+                ReplicaMessage.class,
+                (id, message) -> send(ReplicaId.parse(id).on(settings.brokerId()), message));
+        messaging.onPossibleLoss(brokerId -> metadataReplica.tell(new MetadataReplica.MessagesLost(brokerId)));
+        parent.spawn(ReplicaStarter.create(settings.brokerId(), view, peers, this), "replica-starter");
     }
 
-    public void start(ActorSystem<?> system, ReplicaContext context) {
-        sharding = ReplicaSharding.init(system, liveness::isAlive, id -> behaviorOf(id, context));
+    public ActorRef<ReplicaMessage> metadataReplica() {
+        return metadataReplica;
+    }
+
+    /** Returns whether partitions can start on this broker. */
+    public boolean isShardRunning() {
+        return sharding.isRunning();
     }
 
     @Override
     public boolean send(ReplicaId to, ReplicaMessage message) {
-        ReplicaSharding ready = sharding;
-        return ready != null && ready.send(to, message);
+        if (to.brokerId() != settings.brokerId()) {
+            return sendToPeer(to, message);
+        } else if (!to.isMetadata()) {
+            return sharding.send(to, message);
+        }
+        metadataReplica.tell(message);
+        return true;
+    }
+
+    private boolean sendToPeer(ReplicaId to, ReplicaMessage message) {
+        if (message instanceof ReplicaMessage.PeerMessage raft) {
+            return peers.send(to.brokerId(), to.groupKey(), RaftMessageCodec.toBuffers(raft.message()));
+        }
+        PeerRoute route = peers.routes().get(to.brokerId());
+        if (route == null || !(to.isMetadata() || liveness.isAlive(to.brokerId()))) {
+            return false;
+        }
+        messaging.refTo(route.peer(), SERVICE + "/" + to.entityId()).tell(message);
+        return true;
     }
 
     /** Sends a command to the local replica, if the setting {@code follower-read} allows it. */
@@ -104,13 +153,24 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
 
     @Override
     public boolean isReachable(int brokerId) {
-        return liveness.isAlive(brokerId);
+        return brokerId == settings.brokerId() || peers.routes().containsKey(brokerId);
+    }
+
+    /** Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. */
+    private Behavior<ReplicaMessage> metadataHost(ReplicaContext context) {
+        ReplicaId id = MetadataReplica.idOn(settings.brokerId());
+        return Behaviors.receive((host, message) -> {
+            host.getChild("replica")
+                    .map(ActorRef::<ReplicaMessage>unsafeUpcast)
+                    .or(() -> directory
+                            .cluster()
+                            .map(cluster -> host.spawn(metadataBehavior(id, cluster.identity(), context), "replica")))
+                    .ifPresent(replica -> replica.tell(message));
+            return Behaviors.same();
+        });
     }
 
     private Optional<Behavior<ReplicaMessage>> behaviorOf(ReplicaId id, ReplicaContext context) {
-        if (id.equals(MetadataReplica.idOn(settings.brokerId()))) {
-            return directory.cluster().map(cluster -> metadataReplica(id, cluster.identity(), context));
-        }
         return view.current()
                 .topic(id.topic())
                 .filter(topic -> topic.id() == id.topicId() && isAssignedLocally(topic, id) && isDirectoryRegistered())
@@ -215,7 +275,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 && topic.hasReplicaOn(id.brokerId(), id.partition());
     }
 
-    private Behavior<ReplicaMessage> metadataReplica(ReplicaId id, ClusterIdentity identity, ReplicaContext context) {
+    private Behavior<ReplicaMessage> metadataBehavior(ReplicaId id, ClusterIdentity identity, ReplicaContext context) {
         long logBytesMax = settings.cluster().metadataLogBytesMax();
         ReplicaContext smallSegments = context.withLog(context.log().withSegmentBytes(logBytesMax / METADATA_SEGMENTS));
         return ReplicaSupervisor.create(
@@ -224,7 +284,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                 lifecycle -> MetadataReplica.create(
                         settings.brokerId(),
                         identity.initialVoters(),
-                        () -> liveness.current().ids(),
+                        () -> peers.routes().keySet(),
                         view,
                         this,
                         owner -> RaftActor.create(metadataGroup(id, identity), smallSegments, owner),

@@ -9,17 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The known leader of a partition.
  *
  * @param term the term that this information is from; a higher term is newer
- * @param broker empty if the term has no leader yet, or its leader has stepped down
- * @param ref the actor that accepts requests; null if it is unknown or not ready
- * @param reachable whether the leader's broker is currently reachable
+ * @param broker empty if the term has no leader yet, or its leader has stepped down or is unreachable
+ * @param readyRef the actor that accepts requests; null if it is unknown or not ready
  */
-public record Leader(long term, OptionalInt broker, @Nullable ActorRef<PartitionCommand> ref, boolean reachable) {
-    /** Returns the actor to send requests to, or null if there is none. */
-    public @Nullable ActorRef<PartitionCommand> readyRef() {
-        return reachable ? ref : null;
-    }
-
-    Leader reachable(boolean now) {
-        return new Leader(term, broker, ref, now);
-    }
-}
+public record Leader(long term, OptionalInt broker, @Nullable ActorRef<PartitionCommand> readyRef) {}

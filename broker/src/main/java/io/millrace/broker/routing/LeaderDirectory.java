@@ -7,8 +7,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import akka.actor.typed.receptionist.Receptionist;
-import akka.actor.typed.receptionist.ServiceKey;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.serialization.JacksonSerializable;
@@ -16,12 +15,11 @@ import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * request.
  */
 public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Command> {
-    static final ServiceKey<Command> KEY = ServiceKey.create(Command.class, "millrace-leader-directory");
+    private static final String SERVICE = "leader-directory";
     private static final Duration RESEND_DELAY = Duration.ofSeconds(1);
 
     public sealed interface Command {}
@@ -56,16 +54,15 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         }
     }
 
-    /** A change of reachability, from the failure detector or the membership. */
-    public record Reachability(int brokerId, boolean reachable) implements Command {}
+    /** The directories of the other live brokers, by broker id. A restarted broker has a different reference. */
+    record Peers(Map<Integer, ActorRef<Command>> directories) implements Command {}
 
-    /** A broker has left or was replaced by a new incarnation, so its actors no longer exist. */
-    public record BrokerRemoved(int brokerId) implements Command {}
+    /** Reports that messages to or from a broker may have been lost. */
+    record MessagesLost(int brokerId) implements Command {}
 
     /** A batch of claims from another broker's directory, which expects an acknowledgement. */
     @SerialName("leader-directory.update")
-    record Claims(String clusterId, long batchNumber, List<Claim> claims, ActorRef<Command> from)
-            implements Command, JacksonSerializable {
+    record Claims(long batchNumber, List<Claim> claims, int from) implements Command, JacksonSerializable {
         Claims {
             claims = List.copyOf(claims);
         }
@@ -84,7 +81,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     /** The acknowledgement of a batch of claims. */
     @SerialName("leader-directory.ack")
-    record ClaimsAck(long batchNumber, ActorRef<Command> from) implements Command, JacksonSerializable {}
+    record ClaimsAck(long batchNumber, int from) implements Command, JacksonSerializable {}
 
     private enum Resend implements Command {
         INSTANCE
@@ -92,16 +89,13 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private record Unsubscribed(ActorRef<LeaderChanged> subscriber) implements Command {}
 
-    private record Listing(Set<ActorRef<Command>> directories) implements Command {}
-
     private final int brokerId;
-    private final Supplier<String> clusterId;
     private final LeaderView view;
     private final Map<PartitionKey, Leader> leaders;
-    /** The claims of the local replicas that currently lead. */
+    /** The last claim of each local replica that has led. Withdrawals stay, because a peer may have missed them. */
     private final Map<PartitionKey, Claim> ownClaims = new HashMap<>();
 
-    private final Set<Integer> unreachable = new HashSet<>();
+    private Map<Integer, ActorRef<Command>> directories = Map.of();
     private final List<ActorRef<LeaderChanged>> subscribers = new ArrayList<>();
     private final Map<ActorRef<Command>, PendingLeaderUpdates> peers = new HashMap<>();
     /** The sequence number of the last batch of claims that was sent. */
@@ -109,33 +103,27 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private final TimerScheduler<Command> timers;
 
-    /**
-     * Creates the behavior.
-     *
-     * @param clusterId supplies this broker's cluster id; claims from another cluster are dropped
-     */
-    public static Behavior<Command> create(int brokerId, Supplier<String> clusterId, LeaderView view) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new LeaderDirectory(context, timers, brokerId, clusterId, view)));
+    public static Behavior<Command> create(int brokerId, LeaderView view) {
+        return Behaviors.setup(
+                context -> Behaviors.withTimers(timers -> new LeaderDirectory(context, timers, brokerId, view)));
+    }
+
+    /** Connects a directory to those of the other brokers. */
+    public static void connect(ActorRef<Command> directory, PeerMessaging messaging) {
+        messaging.register(SERVICE, Command.class, directory::tell);
+        messaging.<Command>subscribe(SERVICE, directories -> directory.tell(new Peers(directories)));
+        messaging.onPossibleLoss(brokerId -> directory.tell(new MessagesLost(brokerId)));
     }
 
     private LeaderDirectory(
-            ActorContext<Command> context,
-            TimerScheduler<Command> timers,
-            int brokerId,
-            Supplier<String> clusterId,
-            LeaderView view) {
+            ActorContext<Command> context, TimerScheduler<Command> timers, int brokerId, LeaderView view) {
+
         super(context);
-        this.clusterId = clusterId;
+
         this.timers = timers;
         this.brokerId = brokerId;
         this.view = view;
         this.leaders = view.leaders();
-        ActorRef<Receptionist.Listing> listings = context.messageAdapter(
-                Receptionist.Listing.class, listing -> new Listing(listing.getServiceInstances(KEY)));
-        ActorRef<Receptionist.Command> receptionist = context.getSystem().receptionist();
-        receptionist.tell(Receptionist.register(KEY, context.getSelf()));
-        receptionist.tell(Receptionist.subscribe(KEY, listings));
     }
 
     @Override
@@ -145,10 +133,9 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
                 .onMessage(Claims.class, this::onClaims)
                 .onMessage(ClaimsAck.class, this::onAcknowledged)
                 .onMessageEquals(Resend.INSTANCE, this::onResend)
-                .onMessage(Reachability.class, this::onReachability)
-                .onMessage(BrokerRemoved.class, this::onBrokerRemoved)
+                .onMessage(Peers.class, this::onPeers)
+                .onMessage(MessagesLost.class, this::onMessagesLost)
                 .onMessage(RemoveTopics.class, this::onRemoveTopics)
-                .onMessage(Listing.class, this::onListing)
                 .onMessage(Subscribe.class, this::onSubscribe)
                 .onMessage(Unsubscribed.class, this::onUnsubscribed)
                 .build();
@@ -179,11 +166,13 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     /** Withdraws the claim of a local replica that has stepped down, so that routers wait for the next leader. */
     private void withdraw(PartitionKey key) {
-        Claim claim = ownClaims.remove(key);
-        if (claim != null) {
-            sendToPeers(new Claim(claim.topicId(), claim.partition(), claim.term(), brokerId, null));
+        Claim claim = ownClaims.get(key);
+        if (claim != null && claim.ref() != null) {
+            Claim withdrawal = new Claim(claim.topicId(), claim.partition(), claim.term(), brokerId, null);
+            ownClaims.put(key, withdrawal);
+            sendToPeers(withdrawal);
             if (isKnownToLeadIn(claim.term(), key)) {
-                leaders.put(key, new Leader(claim.term(), OptionalInt.empty(), null, true));
+                leaders.put(key, new Leader(claim.term(), OptionalInt.empty(), null));
                 notifySubscribers(key);
             }
         }
@@ -191,12 +180,13 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private boolean isKnownToLeadIn(long term, PartitionKey key) {
         Leader known = leaders.get(key);
-        return known != null && known.term() == term && known.ref() != null;
+        return known != null && known.term() == term && known.readyRef() != null;
     }
 
     private Behavior<Command> onClaims(Claims message) {
-        if (!message.clusterId().equals(clusterId.get())) {
-            return this;
+        ActorRef<Command> sender = directories.get(message.from());
+        if (sender == null) {
+            return this; // The sender repeats the batch.
         }
         for (Claim claim : message.claims()) {
             OptionalInt broker = claim.ref() == null ? OptionalInt.empty() : OptionalInt.of(claim.brokerId());
@@ -204,7 +194,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
                 notifySubscribers(claim.key());
             }
         }
-        message.from().tell(new ClaimsAck(message.batchNumber(), getContext().getSelf()));
+        sender.tell(new ClaimsAck(message.batchNumber(), brokerId));
         return this;
     }
 
@@ -213,35 +203,50 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         if (known != null && known.term() > term) {
             return false;
         }
-        boolean reachable = broker.isEmpty() || !unreachable.contains(broker.getAsInt());
-        Leader leader = new Leader(term, broker, ref, reachable);
+
+        Leader leader = new Leader(term, broker, ref);
         leaders.put(key, leader);
         return !leader.equals(known);
     }
 
-    private Behavior<Command> onReachability(Reachability message) {
-        boolean changed =
-                message.reachable() ? unreachable.remove(message.brokerId()) : unreachable.add(message.brokerId());
-        if (changed) {
-            leaders.forEach((key, leader) -> {
-                if (leader.broker().equals(OptionalInt.of(message.brokerId()))) {
-                    leaders.put(key, leader.reachable(message.reachable()));
-                    notifySubscribers(key);
-                }
-            });
-        }
+    private Behavior<Command> onPeers(Peers message) {
+        directories.forEach((broker, directory) -> {
+            if (!directory.equals(message.directories().get(broker))) {
+                peers.remove(directory);
+                forgetLeadersOn(broker);
+            }
+        });
+        directories = message.directories();
+        directories.values().stream()
+                .filter(directory -> !peers.containsKey(directory))
+                .forEach(this::sendAllClaims);
         return this;
     }
 
-    private Behavior<Command> onBrokerRemoved(BrokerRemoved message) {
-        unreachable.remove(message.brokerId());
+    private void forgetLeadersOn(int broker) {
         leaders.forEach((key, leader) -> {
-            if (leader.broker().equals(OptionalInt.of(message.brokerId()))) {
-                leaders.put(key, new Leader(leader.term(), OptionalInt.empty(), null, true));
+            if (leader.broker().equals(OptionalInt.of(broker))) {
+                leaders.put(key, new Leader(leader.term(), OptionalInt.empty(), null));
                 notifySubscribers(key);
             }
         });
+    }
+
+    /** The other broker may have considered this one unreachable, and forgotten its claims. */
+    private Behavior<Command> onMessagesLost(MessagesLost message) {
+        Optional.ofNullable(directories.get(message.brokerId())).ifPresent(this::sendAllClaims);
+        leaders.forEach((key, leader) -> {
+            if (leader.broker().equals(OptionalInt.of(message.brokerId()))) {
+                subscribers.forEach(subscriber -> subscriber.tell(new LeaderChanged(key, true)));
+            }
+        });
         return this;
+    }
+
+    private void sendAllClaims(ActorRef<Command> peer) {
+        PendingLeaderUpdates claims = new PendingLeaderUpdates(ownClaims.values(), () -> ++lastBatchNumber);
+        peers.put(peer, claims);
+        sendNextBatch(peer, claims);
     }
 
     private Behavior<Command> onRemoveTopics(RemoveTopics message) {
@@ -253,16 +258,6 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
             }
             return deleted;
         });
-        return this;
-    }
-
-    private Behavior<Command> onListing(Listing message) {
-        Set<ActorRef<Command>> others = new HashSet<>(message.directories());
-        others.remove(getContext().getSelf());
-        peers.keySet().retainAll(others);
-        others.forEach(peer -> peers.computeIfAbsent(
-                peer, added -> new PendingLeaderUpdates(ownClaims.values(), () -> ++lastBatchNumber)));
-        peers.forEach(this::sendNextBatch);
         return this;
     }
 
@@ -291,21 +286,18 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     }
 
     private void send(ActorRef<Command> peer, PendingLeaderUpdates claims) {
-        peer.tell(new Claims(
-                clusterId.get(),
-                claims.number(),
-                claims.inFlight(),
-                getContext().getSelf()));
+        peer.tell(new Claims(claims.number(), claims.inFlight(), brokerId));
         if (!timers.isTimerActive(Resend.INSTANCE)) {
             timers.startSingleTimer(Resend.INSTANCE, RESEND_DELAY);
         }
     }
 
     private Behavior<Command> onAcknowledged(ClaimsAck message) {
-        PendingLeaderUpdates claims = peers.get(message.from());
-        if (claims != null) {
+        ActorRef<Command> peer = directories.get(message.from());
+        PendingLeaderUpdates claims = peers.get(peer);
+        if (peer != null && claims != null) {
             claims.acknowledge(message.batchNumber());
-            sendNextBatch(message.from(), claims);
+            sendNextBatch(peer, claims);
         }
         return this;
     }
@@ -321,6 +313,6 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private void notifySubscribers(PartitionKey key) {
         view.onChanged(key);
-        subscribers.forEach(subscriber -> subscriber.tell(new LeaderChanged(key)));
+        subscribers.forEach(subscriber -> subscriber.tell(new LeaderChanged(key, false)));
     }
 }

@@ -8,7 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.error.ApiError;
-import io.millrace.partition.raft.transport.ArterySendWindows;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.time.Duration;
@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  *  waiting   deadline                             no leader
  *  sent      response                             success or error, as the leader reports
  *  sent      "not leader"                         waiting
- *  sent      leader replaced or unreachable       waiting if retriable, otherwise outcome unknown
+ *  sent      leader or its route was lost         waiting if retriable, otherwise outcome unknown
  *  sent      deadline                             outcome unknown for a write, no leader for a read
  * </pre>
  *
@@ -57,7 +57,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
     private record Replied(PartitionReply reply) implements Command {}
 
-    private record Changed(PartitionKey partition) implements Command {}
+    private record Changed(PartitionKey partition, boolean messagesLost) implements Command {}
 
     private record Retry(PartitionKey partition) implements Command {}
 
@@ -115,7 +115,6 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private final IntFunction<Optional<String>> clientAddressOf;
     private final LongSupplier clockMillis;
     private final ActorRef<PartitionReply> replies;
-    private final ArterySendWindows windows;
 
     private final Map<Long, Pending> pending = new HashMap<>();
     private final Map<PartitionCall, Pending> byCall = new HashMap<>();
@@ -158,10 +157,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         this.localReplicas = localReplicas;
         this.clientAddressOf = clientAddressOf;
         this.clockMillis = clockMillis;
-        this.windows = ArterySendWindows.get(context.getSystem());
+
         this.replies = context.messageAdapter(PartitionReply.class, Replied::new);
-        directory.tell(new LeaderDirectory.Subscribe(
-                context.messageAdapter(LeaderChanged.class, changed -> new Changed(changed.partition()))));
+        directory.tell(new LeaderDirectory.Subscribe(context.messageAdapter(
+                LeaderChanged.class, changed -> new Changed(changed.partition(), changed.messagesLost()))));
     }
 
     @Override
@@ -305,7 +304,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         }
         ActorRef<PartitionCommand> leader = readyLeader(message.partition());
         for (Pending request : List.copyOf(partitionQueue.requests.values())) {
-            if (request.sentTo != null && !request.sentTo.equals(leader)) {
+            if (request.sentTo != null && (message.messagesLost() || !request.sentTo.equals(leader))) {
                 if (!request.isRetriable()) {
                     fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
                 } else {
@@ -424,7 +423,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private boolean send(
             PartitionQueue partitionQueue, Pending request, ActorRef<PartitionCommand> leader, long nowMillis) {
         PartitionCommand command = request.call.request().command(request.id, nowMillis, replies);
-        if (!windows.tryTell(leader, command, payloadBytes(command))) {
+        if (!PeerMessaging.tryTell(leader, command, payloadBytes(command))) {
             scheduleRetry(request.call.target().key());
             return false;
         }

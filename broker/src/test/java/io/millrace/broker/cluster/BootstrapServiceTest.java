@@ -8,6 +8,7 @@ import io.millrace.broker.cluster.BootstrapService.SupportRequest;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.SettingsLoader;
 import io.millrace.broker.storage.DataDirectory;
+import io.millrace.controller.liveness.BrokerLiveness;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;
@@ -26,30 +27,27 @@ class BootstrapServiceTest {
     }
 
     @Test
-    void brokerSupportsOneCandidateAtATimeAndOnlyForItsOwnCluster() {
+    void brokerSupportsOneCandidateAtATimeAndOnlyWithoutACluster() {
         try (DataDirectory directory = DataDirectory.open(settings)) {
-            BootstrapService service = new BootstrapService(settings, directory, Optional.empty());
-            SupportRequest a = new SupportRequest(2, "a", Optional.empty());
-            SupportRequest b = new SupportRequest(3, "b", Optional.empty());
+            BootstrapService service = new BootstrapService(
+                    settings, directory, Optional.empty(), SampleStatuses.peer(1), new BrokerLiveness());
+            SupportRequest a = new SupportRequest(2, "a");
+            SupportRequest b = new SupportRequest(3, "b");
 
-            assertThat(service.support(a, true, 0)).as("already joined").isFalse();
-            assertThat(service.support(a, false, 0)).isTrue();
-            assertThat(service.support(b, false, EXPIRY - 1)).isFalse();
-            assertThat(service.support(b, false, EXPIRY)).isTrue();
+            assertThat(service.support(a, 0)).isTrue();
+            assertThat(service.support(b, EXPIRY - 1)).isFalse();
+            assertThat(service.support(b, EXPIRY)).isTrue();
 
             directory.bind(SampleStatuses.cluster("ours", 0, Set.of(1), 1));
-            assertThat(service.support(b, false, EXPIRY))
-                    .as("a second bootstrap")
-                    .isFalse();
-            assertThat(service.support(new SupportRequest(3, "b", Optional.of("ours")), false, EXPIRY))
-                    .isTrue();
+            assertThat(service.support(b, EXPIRY)).as("a second bootstrap").isFalse();
         }
     }
 
     @Test
     void onlyRequestForThisBrokerIdAndClusterNameIsRemembered() {
         try (DataDirectory directory = DataDirectory.open(settings)) {
-            BootstrapService service = new BootstrapService(settings, directory, Optional.empty());
+            BootstrapService service = new BootstrapService(
+                    settings, directory, Optional.empty(), SampleStatuses.peer(1), new BrokerLiveness());
 
             service.noteRequest(new StatusRequest(2, "millrace", http(2), OptionalInt.empty()));
             service.noteRequest(new StatusRequest(3, "millrace", http(3), OptionalInt.of(9)));

@@ -5,9 +5,10 @@ import static io.millrace.broker.cluster.SampleStatuses.cluster;
 import static io.millrace.broker.cluster.SampleStatuses.empty;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.millrace.broker.cluster.FormationRules.Adopt;
+import io.millrace.broker.cluster.FormationRules.Connect;
 import io.millrace.broker.cluster.FormationRules.Form;
-import io.millrace.broker.cluster.FormationRules.Join;
 import io.millrace.broker.cluster.FormationRules.Refuse;
 import io.millrace.broker.cluster.FormationRules.Step;
 import io.millrace.broker.cluster.FormationRules.Wait;
@@ -55,7 +56,11 @@ class FormationRulesTest {
     }
 
     private static String waitReason(Step step) {
-        return ((Wait) step).reason();
+        return step instanceof Connect connect ? connect.problem() : ((Wait) step).reason();
+    }
+
+    private static Connect connectTo(int... brokers) {
+        return new Connect(Arrays.stream(brokers).mapToObj(SampleStatuses::peer).toList(), true, "");
     }
 
     @Test
@@ -66,7 +71,7 @@ class FormationRulesTest {
         assertThat(refusal(next(bound(2, OURS), bound(3, OURS, 3), bound(1, recovered))))
                 .contains("fenced", "third");
         assertThat(next(bound(1, recovered), bound(2, OURS, 2, 3), bound(3, OURS, 2, 3)))
-                .isEqualTo(new Form());
+                .isEqualTo(connectTo());
     }
 
     @Test
@@ -103,7 +108,7 @@ class FormationRulesTest {
     @Test
     void contactWithOtherSecuritySettingsDoesNotStopAnExistingCluster() {
         securityMismatches = Set.of(SampleStatuses.http(3));
-        assertThat(next(bound(1, OURS), bound(2, OURS))).isEqualTo(new Form());
+        assertThat(next(bound(1, OURS), bound(2, OURS))).isEqualTo(connectTo(2));
         assertThat(next(empty(1, 1, 2, 3), bound(2, OURS))).isEqualTo(new Adopt(OURS));
     }
 
@@ -136,16 +141,42 @@ class FormationRulesTest {
     void emptyBrokerRefusesSeedsThatConflictWithItsConfiguration() {
         assertThat(refusal(next(empty(1, 1), bound(2, OURS), bound(3, OTHER)))).contains("different clusters");
         assertThat(refusal(next(empty(1, 1), bound(1, OURS)))).contains("broker id 1 is used by another broker");
-        BrokerStatus named = SampleStatuses.status(2, "blue", Set.of(1), Optional.of(OURS), List.of());
+        BrokerStatus named = SampleStatuses.status(2, "blue", Set.of(1), Optional.of(OURS), 0);
         assertThat(refusal(next(empty(1, 1), named))).contains("'blue'", "millrace.cluster.name");
     }
 
     @Test
-    void brokerJoinsLargestSideOfItsOwnCluster() {
+    void brokerConnectsOnlyToItsOwnCluster() {
         seeds = Set.of(2, 3, 7);
-        BrokerStatus larger = bound(3, OURS, 3, 4);
-        assertThat(next(bound(1, OURS), bound(2, OURS, 2), larger, bound(7, OTHER, 7, 8, 9)))
-                .isEqualTo(new Join(larger));
+        assertThat(next(bound(1, OURS), bound(2, OURS, 2), bound(3, OURS), bound(7, OTHER, 7, 8, 9)))
+                .isEqualTo(connectTo(2, 3));
+    }
+
+    @Test
+    void silentContactDelaysARestartOnlyIfNoPeerIsServing() {
+        assertThat(rules(bound(1, OURS), bound(2, OURS, 2)).next(Duration.ZERO, DELAY))
+                .isEqualTo(connectTo(2));
+        FormationRules cold = rules(bound(1, OURS), bound(2, OURS));
+        assertThat(((Connect) cold.next(Duration.ZERO, DELAY)).checked()).isFalse();
+        assertThat(cold.next(FormationRules.WAIT_FOR_REFUSAL, DELAY)).isEqualTo(connectTo(2));
+    }
+
+    @Test
+    void onlyTheDuplicateThatIsLeftOutExits() {
+        assertThat(refusal(next(bound(1, OURS), bound(1, OURS, 1, 2, 3)))).contains("broker id 1 is used");
+        assertThat(next(bound(1, OURS, 1, 2, 3), bound(1, OURS))).isInstanceOf(Connect.class);
+    }
+
+    @Test
+    void brokerOfTheFirstReleaseIsRefused() throws Exception {
+        ObjectNode json = BootstrapService.JSON.valueToTree(bound(2, OURS));
+        json.remove(List.of("peer", "liveBrokers")).putArray("members");
+        BrokerStatus old = BootstrapService.JSON.treeToValue(json, BrokerStatus.class);
+
+        assertThat(refusal(next(bound(1, OURS), old))).contains("broker 2", "1.0.0", "stop all brokers");
+        assertThat(next(bound(1, OURS), old, bound(3, OURS, 3)))
+                .as("it cannot stop an upgraded cluster")
+                .isEqualTo(connectTo(3));
     }
 
     @Test
@@ -167,17 +198,17 @@ class FormationRulesTest {
     void dataDirectoryOverridesConfigurationAfterBootstrap() {
         seeds = Set.of(); // and metadata-voters = [1]
         assertThat(waitReason(next(bound(1, OURS)))).contains("a majority of the metadata voters [1, 2, 3]");
-        assertThat(next(bound(2, OURS), bound(3, OURS))).isEqualTo(new Form());
-        assertThat(next(bound(1, OURS), empty(2, 1)))
+        assertThat(next(bound(2, OURS), bound(3, OURS))).isEqualTo(connectTo(3));
+        assertThat(((Connect) next(bound(1, OURS), empty(2, 1))).peers())
                 .as("broker 2 adopts the id first")
-                .isInstanceOf(Wait.class);
+                .isEmpty();
     }
 
     @Test
     void newestCopyOfMembershipIsUsed() {
         ClusterRecord before = cluster("ours", 5, Set.of(1), 1, 2);
         ClusterRecord after = cluster("ours", 20, Set.of(3, 4, 5), 1, 2, 3, 4, 5);
-        assertThat(next(bound(1, before))).isEqualTo(new Form());
-        assertThat(next(bound(1, before), bound(2, after))).isInstanceOf(Wait.class);
+        assertThat(next(bound(1, before))).isEqualTo(connectTo());
+        assertThat(waitReason(next(bound(1, before), bound(2, after)))).contains("voters [3, 4, 5]");
     }
 }

@@ -112,7 +112,7 @@ class PeerSecurityTest {
     }
 
     private PeerClient assertMismatch(Optional<BrokerTls> own, Endpoint peer, String reason) {
-        PeerClient client = new PeerClient(Runnable::run, "", own);
+        PeerClient client = new PeerClient(Runnable::run, own);
         for (int i = 0; i < 2; i++) {
             assertThat(client.status(peer, REQUEST).join()).isEmpty();
         }
@@ -123,7 +123,7 @@ class PeerSecurityTest {
 
     @Test
     void brokerIsIdentifiedByItsIdAndNotByItsHostName() throws IOException {
-        PeerClient client = new PeerClient(Runnable::run, "", Optional.of(tls));
+        PeerClient client = new PeerClient(Runnable::run, Optional.of(tls));
         assertThat(client.status(serveTls(ours, 2), REQUEST).join()).isPresent();
         assertThat(client.securityMismatches()).isEmpty();
     }

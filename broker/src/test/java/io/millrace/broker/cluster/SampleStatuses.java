@@ -4,8 +4,8 @@ import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.broker.storage.ClusterRecord;
 import io.millrace.broker.storage.KnownMembers;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.partition.raft.transport.PeerId;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
@@ -21,26 +21,29 @@ final class SampleStatuses {
 
     /** Returns a broker with a new data directory. */
     static BrokerStatus empty(int broker, Integer... configuredVoters) {
-        return status(broker, "millrace", Set.of(configuredVoters), Optional.empty(), List.of());
+        return status(broker, "millrace", Set.of(configuredVoters), Optional.empty(), 0);
     }
 
-    /** Returns a broker of the given cluster, in an Akka cluster with these available members, if any. */
+    /** Returns a broker of the given cluster, which reaches these serving brokers. */
     static BrokerStatus bound(int broker, ClusterRecord cluster, Integer... members) {
-        List<BrokerStatus.Node> nodes = Arrays.stream(members)
-                .map(id -> new BrokerStatus.Node(id, new Endpoint("host-" + id, 2551), true))
-                .toList();
-        return status(broker, "millrace", Set.of(1), Optional.of(cluster), nodes);
+
+        return status(broker, "millrace", Set.of(1), Optional.of(cluster), members.length);
     }
 
     static BrokerStatus status(
-            int broker,
-            String name,
-            Set<Integer> voters,
-            Optional<ClusterRecord> cluster,
-            List<BrokerStatus.Node> members) {
-        String node = broker + "-"
+            int broker, String name, Set<Integer> voters, Optional<ClusterRecord> cluster, int liveBrokers) {
+        String node = broker + "-" + liveBrokers
                 + cluster.map(record -> record.identity().clusterId()).orElse("new");
-        return new BrokerStatus(node, broker, "directory-" + broker, name, http(broker), voters, cluster, members);
+        return new BrokerStatus(
+                node,
+                broker,
+                "directory-" + broker,
+                name,
+                http(broker),
+                voters,
+                cluster,
+                Optional.of(peer(broker)),
+                liveBrokers);
     }
 
     static ClusterRecord cluster(String id, long metadataIndex, Set<Integer> voters, Integer... brokers) {
@@ -51,5 +54,9 @@ final class SampleStatuses {
                         voters,
                         voters,
                         Arrays.stream(brokers).collect(Collectors.toMap(Function.identity(), SampleStatuses::http))));
+    }
+
+    static PeerId peer(int broker) {
+        return new PeerId(broker, broker, "host-" + broker, 2651);
     }
 }

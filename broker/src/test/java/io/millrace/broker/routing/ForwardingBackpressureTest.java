@@ -2,16 +2,25 @@ package io.millrace.broker.routing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.actor.BootstrapSetup;
+import akka.actor.setup.ActorSystemSetup;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
-import akka.serialization.JSerializer;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.Adapter;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.TestBroker;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.transport.ArterySendWindows;
+import io.millrace.partition.raft.transport.PeerConnections;
+import io.millrace.partition.raft.transport.PeerId;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.PartitionCommand;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,74 +32,73 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Tests forwarding over real Artery to a broker that has stopped reading. */
+/** Tests forwarding over real peer connections whose queue does not drain. */
 @Tag("slow")
 class ForwardingBackpressureTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final PartitionTarget TARGET = new PartitionTarget("orders", 7, 0);
     private static final int REQUEST_BYTES = 1 << 20;
-    private static final CompletableFuture<Boolean> RESUMED = new CompletableFuture<>();
-    private static final Config CONFIG = ConfigFactory.parseString(
-                    """
-                    akka.actor.provider = remote
-                    akka.remote.use-unsafe-remote-features-outside-cluster = on
-                    akka.remote.artery.canonical { hostname = 127.0.0.1, port = 0 }
-                    akka.remote.artery.advanced.inbound-lanes = 1
-                    akka.actor.serializers.pause = "%s"
-                    akka.actor.serialization-bindings { "%s" = pause }
-                    """
-                            .formatted(PauseSerializer.class.getName(), Pause.class.getName()))
-            .withFallback(ConfigFactory.load());
+    private static final Config CONFIG =
+            ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load());
 
-    /** A message whose deserialization blocks the receiver's inbound stream. */
-    public record Pause() {}
+    private final CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+    private final PeerConnections localPeers = open(1);
+    private final PeerConnections remotePeers = open(2);
+    private final ActorTestKit local = kit(localPeers);
+    private final ActorTestKit remote = kit(remotePeers);
 
-    public static final class PauseSerializer extends JSerializer {
-        @Override
-        public int identifier() {
-            return 7_999;
-        }
-
-        @Override
-        public boolean includeManifest() {
-            return false;
-        }
-
-        @Override
-        public byte[] toBinary(Object message) {
-            return new byte[0];
-        }
-
-        @Override
-        public Object fromBinaryJava(byte[] bytes, Class<?> manifest) {
-            RESUMED.join();
-            return new Pause();
+    private static PeerConnections open(int brokerId) {
+        try {
+            int port = TestBroker.freePorts(1).get(0);
+            return PeerConnections.open(new PeerConnections.Settings(
+                    new InetSocketAddress("127.0.0.1", port),
+                    Optional.empty(),
+                    new PeerId(brokerId, brokerId, "127.0.0.1", port),
+                    Duration.ofSeconds(30),
+                    () -> "cluster",
+                    new PeerConnections.Limits(4 << 20, 1 << 30, 1 << 30, TIMEOUT, 8),
+                    Optional.empty()));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
-    private final ActorTestKit local = ActorTestKit.create("local", CONFIG);
-    private final ActorTestKit remote = ActorTestKit.create("remote", CONFIG);
+    private static ActorTestKit kit(PeerConnections peers) {
+        ActorSystem<?> system = Adapter.toTyped(akka.actor.ActorSystem.create(
+                "broker", ActorSystemSetup.create(BootstrapSetup.create(CONFIG), PeerMessaging.setup(peers))));
+        PeerMessaging.of(system).start();
+        return ActorTestKit.create(system);
+    }
 
     @AfterEach
     void shutDown() {
-        RESUMED.complete(true);
+        resumed.complete(true);
         local.shutdownTestKit();
         remote.shutdownTestKit();
+        localPeers.close();
+        remotePeers.close();
     }
 
     @Test
     void requestsBeyondTheWindowWaitInTheRouterAndKeepTheirOrder() {
         TestProbe<PartitionCommand> leader = remote.createTestProbe();
         LeaderView view = new LeaderView();
-        view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(2), resolve(leader.ref()), true));
+        view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(2), resolve(leader.ref())));
         ActorRef<RequestRouter.Command> router = local.spawn(RequestRouter.create(
                 view, local.system().ignoreRef(), RequestRouter.LocalReplicas.NONE, id -> Optional.empty(), () -> 0));
         PartitionGateway gateway =
                 new PartitionGateway(List.of(router), () -> 0, () -> 1 << 30, () -> 1_000, RequestListener.NONE);
-        resolve(remote.<Pause>createTestProbe().ref()).tell(new Pause());
+        localPeers.addPeer(remotePeers.self());
+        leader.awaitAssert(TIMEOUT, () -> assertThat(localPeers.count()).isOne());
+        // Blocks this broker's event loop, so that nothing leaves its queue.
+        CompletableFuture<Boolean> blocked = new CompletableFuture<>();
+        localPeers.subscribe(routes -> {
+            blocked.complete(true);
+            resumed.join();
+        });
+        blocked.join();
 
-        int fitting =
-                (int) Math.ceil((double) ArterySendWindows.get(local.system()).windowBytes() / REQUEST_BYTES);
+        int fitting = (int) Math.ceil((double) PeerMessaging.WINDOW_BYTES / REQUEST_BYTES);
         byte[] records = new byte[REQUEST_BYTES];
         List<PartitionCall> calls = new ArrayList<>();
         for (int i = 1; i <= fitting + 3; i++) {
@@ -105,7 +113,7 @@ class ForwardingBackpressureTest {
         calls.get(fitting).cancel();
         leader.awaitAssert(TIMEOUT, () -> assertThat(gateway.pendingRequests()).isEqualTo(fitting + 2));
 
-        RESUMED.complete(true);
+        resumed.complete(true);
         assertThat(leader.receiveSeveralMessages(fitting + 2, TIMEOUT))
                 .extracting(command -> ((PartitionCommand.Produce) command).recordCount())
                 .isSorted()

@@ -6,13 +6,13 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import akka.actor.typed.receptionist.Receptionist;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -32,8 +32,7 @@ class LeaderDirectoryTest {
     private static final PartitionKey PARTITION = new PartitionKey(7, 0);
 
     private final LeaderView view = new LeaderView();
-    private final ActorRef<LeaderDirectory.Command> directory =
-            KIT.spawn(LeaderDirectory.create(SELF, () -> "c", view));
+    private final ActorRef<LeaderDirectory.Command> directory = KIT.spawn(LeaderDirectory.create(SELF, view));
     private final TestProbe<LeaderChanged> changes = KIT.createTestProbe();
     private final ActorRef<PartitionCommand> localRef =
             KIT.<PartitionCommand>createTestProbe().ref();
@@ -45,6 +44,7 @@ class LeaderDirectoryTest {
 
     LeaderDirectoryTest() {
         directory.tell(new LeaderDirectory.Subscribe(changes.ref()));
+        register(peer);
     }
 
     @AfterEach
@@ -61,14 +61,14 @@ class LeaderDirectoryTest {
     void readyLocalLeaderIsFound() {
         observe(3, OptionalInt.of(SELF), localRef);
 
-        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(SELF), localRef, true));
+        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(SELF), localRef));
     }
 
     @Test
     void remoteLeaderIsFoundByItsClaim() {
         claim(3, remoteRef);
 
-        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(OTHER), remoteRef, true));
+        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(OTHER), remoteRef));
     }
 
     @Test
@@ -79,7 +79,7 @@ class LeaderDirectoryTest {
         sync();
 
         assertThat(view.leaderOf(PARTITION).orElseThrow().term()).isEqualTo(5);
-        changes.expectMessage(new LeaderChanged(PARTITION));
+        changes.expectMessage(new LeaderChanged(PARTITION, false));
         assertThat(changes.receiveMessage().partition()).as("no second change").isNotEqualTo(PARTITION);
     }
 
@@ -113,7 +113,7 @@ class LeaderDirectoryTest {
 
     @Test
     void leaderThatStepsDownIsWithdrawnEverywhere() {
-        register(peer);
+
         observe(3, OptionalInt.of(SELF), localRef);
         assertThat(nextClaim(peer).ref()).isEqualTo(localRef);
 
@@ -135,24 +135,45 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void leadersOnUnreachableBrokerAreNotUsedUntilItReturns() {
+    void leadersOnUnreachableBrokerAreNotUsedUntilItClaimsThemAgain() {
         claim(3, remoteRef);
-
-        directory.tell(new LeaderDirectory.Reachability(OTHER, false));
+        directory.tell(new LeaderDirectory.Peers(Map.of()));
+        claim(3, remoteRef); // delayed
+        register(peer);
         sync();
-        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isNull();
+        assertThat(view.readyLeaderOf(PARTITION)).isEmpty();
 
-        directory.tell(new LeaderDirectory.Reachability(OTHER, true));
+        claim(3, remoteRef);
         sync();
-        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(remoteRef);
+        assertThat(view.readyLeaderOf(PARTITION)).isPresent();
     }
 
     @Test
-    void leadersOnRemovedBrokerAreDropped() {
+    void claimsAndWithdrawalsAreRepeatedAfterAPossibleLoss() {
+        observe(3, OptionalInt.of(SELF), localRef);
+        LeaderDirectory.Claim claim = nextClaim(peer);
+        directory.tell(new LeaderDirectory.MessagesLost(OTHER));
+        assertThat(nextClaim(peer)).isEqualTo(claim);
+
+        observe(3, OptionalInt.empty(), null);
+        LeaderDirectory.Claim withdrawal = nextClaim(peer);
+        directory.tell(new LeaderDirectory.MessagesLost(OTHER));
+        assertThat(nextClaim(peer)).isEqualTo(withdrawal);
+    }
+
+    @Test
+    void routersAreNotifiedOfAPossibleLoss() {
+        claim(3, remoteRef);
+        changes.expectMessage(new LeaderChanged(PARTITION, false));
+        directory.tell(new LeaderDirectory.MessagesLost(OTHER));
+        changes.expectMessage(new LeaderChanged(PARTITION, true));
+    }
+
+    @Test
+    void leadersOnRestartedBrokerAreDropped() {
         claim(3, remoteRef);
 
-        directory.tell(new LeaderDirectory.BrokerRemoved(OTHER));
-        directory.tell(new LeaderDirectory.Reachability(OTHER, true));
+        register(KIT.createTestProbe());
         sync();
 
         assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isNull();
@@ -174,14 +195,13 @@ class LeaderDirectoryTest {
         LeaderDirectory.Claim withdrawn = new LeaderDirectory.Claim(7, 1, 3, OTHER, null);
 
         var unused = KIT.serializationTestKit()
-                .verifySerialization(new LeaderDirectory.Claims("c", 1, List.of(leads, withdrawn), peer.ref()), true);
-        var unusedAck =
-                KIT.serializationTestKit().verifySerialization(new LeaderDirectory.ClaimsAck(1, peer.ref()), true);
+                .verifySerialization(new LeaderDirectory.Claims(1, List.of(leads, withdrawn), OTHER), true);
+        var unusedAck = KIT.serializationTestKit().verifySerialization(new LeaderDirectory.ClaimsAck(1, OTHER), true);
     }
 
     @Test
     void unacknowledgedClaimsAreResent() {
-        register(peer);
+
         observe(3, OptionalInt.of(SELF), localRef);
         LeaderDirectory.Claims lost = peer.expectMessageClass(LeaderDirectory.Claims.class);
 
@@ -198,7 +218,7 @@ class LeaderDirectoryTest {
 
     @Test
     void claimsAreCoalescedWhileBatchIsInFlight() {
-        register(peer);
+
         observe(3, OptionalInt.of(SELF), localRef);
         LeaderDirectory.Claims first = peer.expectMessageClass(LeaderDirectory.Claims.class);
         observe(4, OptionalInt.of(SELF), localRef);
@@ -212,27 +232,18 @@ class LeaderDirectoryTest {
 
     @Test
     void receivedClaimsAreAcknowledged() {
-        directory.tell(new LeaderDirectory.Claims(
-                "c", 12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef)), peer.ref()));
+        directory.tell(
+                new LeaderDirectory.Claims(12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef)), OTHER));
 
-        peer.expectMessage(new LeaderDirectory.ClaimsAck(12, directory));
-    }
-
-    @Test
-    void claimsOfAnotherClusterAreDropped() {
-        directory.tell(new LeaderDirectory.Claims(
-                "other", 1, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef)), peer.ref()));
-        sync();
-
-        assertThat(view.leaderOf(PARTITION)).isEmpty();
+        peer.expectMessage(new LeaderDirectory.ClaimsAck(12, SELF));
     }
 
     private void register(TestProbe<LeaderDirectory.Command> other) {
-        KIT.system().receptionist().tell(Receptionist.register(LeaderDirectory.KEY, other.ref()));
+        directory.tell(new LeaderDirectory.Peers(Map.of(OTHER, other.ref())));
     }
 
     private void acknowledge(LeaderDirectory.Claims claims) {
-        directory.tell(new LeaderDirectory.ClaimsAck(claims.batchNumber(), peer.ref()));
+        directory.tell(new LeaderDirectory.ClaimsAck(claims.batchNumber(), OTHER));
     }
 
     private void observe(long term, OptionalInt leader, @Nullable ActorRef<PartitionCommand> ref) {
@@ -241,12 +252,12 @@ class LeaderDirectoryTest {
     }
 
     private void claim(long term, ActorRef<PartitionCommand> ref) {
-        directory.tell(new LeaderDirectory.Claims(
-                "c", 1, List.of(new LeaderDirectory.Claim(7, 0, term, OTHER, ref)), peer.ref()));
+        directory.tell(
+                new LeaderDirectory.Claims(1, List.of(new LeaderDirectory.Claim(7, 0, term, OTHER, ref)), OTHER));
     }
 
     private Leader leader() {
-        changes.expectMessage(new LeaderChanged(PARTITION));
+        changes.expectMessage(new LeaderChanged(PARTITION, false));
         return view.leaderOf(PARTITION).orElseThrow();
     }
 
@@ -256,14 +267,14 @@ class LeaderDirectoryTest {
         directory.tell(new LeaderDirectory.Subscribe(probe.ref()));
         PartitionKey marker = new PartitionKey(99, 0);
         directory.tell(new LeaderDirectory.Claims(
-                "c", 1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, remoteRef)), peer.ref()));
-        probe.expectMessage(new LeaderChanged(marker));
+                1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, remoteRef)), OTHER));
+        probe.expectMessage(new LeaderChanged(marker, false));
     }
 
     /** Receives the next claim and acknowledges it. */
     private LeaderDirectory.Claim nextClaim(TestProbe<LeaderDirectory.Command> by) {
         LeaderDirectory.Claims claims = by.expectMessageClass(LeaderDirectory.Claims.class);
-        directory.tell(new LeaderDirectory.ClaimsAck(claims.batchNumber(), by.ref()));
+        directory.tell(new LeaderDirectory.ClaimsAck(claims.batchNumber(), OTHER));
         return claims.claims().get(0);
     }
 }

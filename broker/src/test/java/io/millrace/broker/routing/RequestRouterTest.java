@@ -150,7 +150,7 @@ class RequestRouterTest {
         lead(1, 1, first);
         produce(1);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
-        view.leaders().put(TARGET.key(), new Leader(2, OptionalInt.of(2), second.ref(), true));
+        view.leaders().put(TARGET.key(), new Leader(2, OptionalInt.of(2), second.ref()));
 
         produce(2);
         second.expectNoMessage(Duration.ZERO);
@@ -177,10 +177,23 @@ class RequestRouterTest {
         PartitionCall call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
 
-        view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(1), first.ref(), false));
-        changes.tell(new LeaderChanged(TARGET.key()));
+        view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.empty(), null));
+        changes.tell(new LeaderChanged(TARGET.key(), false));
 
         assertThat(awaitError(call)).isInstanceOf(ApiError.OutcomeUnknown.class);
+    }
+
+    @Test
+    void requestsDoNotWaitForResponsesThatAChangeOfRouteMayHaveLost() {
+        lead(1, 1, first);
+        PartitionCall write = produce(1);
+        gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+        first.receiveSeveralMessages(2);
+
+        changes.tell(new LeaderChanged(TARGET.key(), true));
+
+        assertThat(awaitError(write)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        first.expectMessageClass(PartitionCommand.Fetch.class);
     }
 
     @Test
@@ -223,7 +236,7 @@ class RequestRouterTest {
 
     @Test
     void timeoutWithoutReadyLeaderReturnsLeaderHint() {
-        view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(3), null, true));
+        view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(3), null));
         PartitionCall call = produce(1);
 
         advance(TIMEOUT);
@@ -449,13 +462,13 @@ class RequestRouterTest {
     }
 
     private void lead(long term, int broker, TestProbe<PartitionCommand> leader) {
-        view.leaders().put(TARGET.key(), new Leader(term, OptionalInt.of(broker), leader.ref(), true));
-        changes.tell(new LeaderChanged(TARGET.key()));
+        view.leaders().put(TARGET.key(), new Leader(term, OptionalInt.of(broker), leader.ref()));
+        changes.tell(new LeaderChanged(TARGET.key(), false));
     }
 
     private void lead(long term, OptionalInt broker) {
-        view.leaders().put(TARGET.key(), new Leader(term, broker, null, true));
-        changes.tell(new LeaderChanged(TARGET.key()));
+        view.leaders().put(TARGET.key(), new Leader(term, broker, null));
+        changes.tell(new LeaderChanged(TARGET.key(), false));
     }
 
     private void advance(long millis) {

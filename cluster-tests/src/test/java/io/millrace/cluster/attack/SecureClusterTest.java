@@ -19,6 +19,7 @@ import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.transport.LengthPrefixed;
 import io.millrace.partition.raft.transport.RaftMessageCodec;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
@@ -28,12 +29,11 @@ import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
-import java.io.ByteArrayOutputStream;
-import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -142,25 +142,27 @@ class SecureClusterTest {
                 EntryType.DATA,
                 Payload.wrap(batch.build().toByteArray()));
         ByteBuffer frame = ByteBuffer.allocate(1_024)
+                .putInt(1)
+                .putInt(VICTIM)
+                .put((byte) 0)
                 .putLong(replica.path("topicId").asLong())
                 .putInt(0);
-        RaftMessageCodec.write(
-                new Message.AppendRequest(
-                        new NodeId(1), new NodeId(VICTIM), entry.term(), last, List.of(entry), entry.index()),
-                frame);
+        RaftMessageCodec.toBuffers(new Message.AppendRequest(
+                        new NodeId(1), new NodeId(VICTIM), entry.term(), last, List.of(entry), entry.index()))
+                .forEach(frame::put);
 
-        ByteArrayOutputStream handshake = new ByteArrayOutputStream();
-        DataOutputStream out = new DataOutputStream(handshake);
-        out.writeBytes("MRL1");
-        out.writeUTF(cluster.page(VICTIM, "/api/v1/brokers")
-                .orElseThrow()
-                .path("clusterId")
-                .asText());
-        out.writeUTF("test@127.0.0.1:" + cluster.clusterPort(1));
-        out.writeUTF("test@127.0.0.1:" + cluster.clusterPort(VICTIM));
-        return ByteBuffer.allocate(2 * Integer.BYTES + handshake.size() + frame.position())
-                .putInt(handshake.size())
-                .put(handshake.toByteArray())
+        ByteBuffer handshake = ByteBuffer.allocate(1_024).put("MRL2".getBytes(StandardCharsets.US_ASCII));
+        LengthPrefixed.putString(
+                handshake,
+                cluster.page(VICTIM, "/api/v1/brokers")
+                        .orElseThrow()
+                        .path("clusterId")
+                        .asText());
+        LengthPrefixed.putString(handshake.putInt(1).putLong(4711), "127.0.0.1");
+        handshake.putInt(cluster.replicationPort(1)).putInt(VICTIM);
+        return ByteBuffer.allocate(2 * Integer.BYTES + handshake.position() + frame.position())
+                .putInt(handshake.position())
+                .put(handshake.flip())
                 .putInt(frame.position())
                 .put(frame.flip())
                 .array();

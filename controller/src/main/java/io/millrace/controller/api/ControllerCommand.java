@@ -127,15 +127,6 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             implements Request {}
 
     /**
-     * Allocates a block of producer ids to a broker. Replies: {@link ControllerReply.ProducerIdsAllocated},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}. Retrying is safe: ids may be skipped
-     * but are never allocated twice.
-     */
-    @SerialName("controller.allocate-producer-ids")
-    record AllocateProducerIds(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo)
-            implements Request {}
-
-    /**
      * Registers a broker. Sent at every start. Replies: {@link ControllerReply.BrokerRegistered},
      * {@link ControllerReply.InvalidRequest}, {@link ControllerReply.WrongCluster},
      * {@link ControllerReply.BrokerIdTaken}, {@link ControllerReply.Unavailable},

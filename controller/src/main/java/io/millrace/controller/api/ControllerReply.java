@@ -45,10 +45,6 @@ public sealed interface ControllerReply extends JacksonSerializable {
     @SerialName("controller-reply.broker-registered")
     record BrokerRegistered(String clusterId, long metadataIndex) implements Committed {}
 
-    /** The caller has exclusive use of {@code count} ids starting at {@code firstId}. */
-    @SerialName("controller-reply.producer-ids-allocated")
-    record ProducerIdsAllocated(long firstId, int count, long metadataIndex) implements Committed {}
-
     /** The broker is the leader, or about to be. */
     @SerialName("controller-reply.leader-transferred")
     record LeaderTransferred(String topic, int partition, int brokerId) implements ControllerReply {}

@@ -51,9 +51,6 @@ public final class DecisionLog {
                     + register.broker().client() + " with directory "
                     + register.broker().directoryId();
         }
-        if (request instanceof ControllerCommand.AllocateProducerIds allocate) {
-            return "allocate producer ids for broker " + allocate.brokerId();
-        }
         if (request instanceof ControllerCommand.CompleteReassignments complete) {
             return "complete the reassignment of "
                     + complete.partitions().stream()

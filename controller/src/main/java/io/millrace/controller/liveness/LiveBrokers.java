@@ -10,10 +10,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The brokers that are currently reachable: the cluster members that are Up and not unreachable from this broker.
+ * The brokers that are currently reachable and can host replicas.
  *
- * @param members the members' addresses, including their uid, by broker id. There is normally one per id, but two
- *     brokers may be misconfigured with the same id.
+ * @param members the brokers' Akka addresses, by broker id
  * @param fullDisks the brokers that reject records because their disks are full; they get new replicas only as a last
  *     resort
  */

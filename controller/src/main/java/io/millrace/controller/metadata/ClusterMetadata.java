@@ -31,6 +31,7 @@ import java.util.stream.Collectors;
  * @param quorum the voters of the metadata group
  * @param security the users, ACL rules and quotas
  * @param featureLevel selects the formats that brokers may write; it never falls, and all registered brokers support it
+ * @param members the decisions about the Akka cluster
  */
 public record ClusterMetadata(
         Optional<String> clusterId,
@@ -44,6 +45,7 @@ public record ClusterMetadata(
         MetadataQuorum quorum,
         SecurityMetadata security,
         int featureLevel,
+        MemberDecisions members,
         long appliedIndex) {
 
     /**
@@ -94,6 +96,7 @@ public record ClusterMetadata(
                 MetadataQuorum.UNKNOWN,
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
+                MemberDecisions.NONE,
                 appliedIndex);
     }
 
@@ -126,6 +129,7 @@ public record ClusterMetadata(
                 MetadataQuorum.of(Set.of(voter)),
                 security,
                 featureLevel,
+                members,
                 index);
     }
 
@@ -170,6 +174,10 @@ public record ClusterMetadata(
      * @throws IllegalStateException if {@code index} does not follow {@link #appliedIndex()}
      */
     public Applied apply(long index, MetadataCommand command) {
+        if (command instanceof MetadataCommand.MemberChange change) {
+            MemberDecisions after = members.apply(change);
+            return new Applied(advance(index, after), new MetadataResult.Changed(after.equals(members) ? 0 : 1));
+        }
         ClusterMetadata advanced = skip(index);
         if (command.epoch() != controllerEpoch) {
             return advanced.reject(new MetadataResult.StaleController(controllerEpoch));
@@ -242,6 +250,10 @@ public record ClusterMetadata(
      * @throws IllegalStateException if {@code index} does not follow {@link #appliedIndex()}
      */
     public ClusterMetadata skip(long index) {
+        return advance(index, members);
+    }
+
+    private ClusterMetadata advance(long index, MemberDecisions decisions) {
         if (index != appliedIndex + 1) {
             throw new IllegalStateException(
                     "broken invariant: entry " + index + " cannot be applied after entry " + appliedIndex);
@@ -258,6 +270,7 @@ public record ClusterMetadata(
                 quorum,
                 security,
                 featureLevel,
+                decisions,
                 index);
     }
 
@@ -282,6 +295,7 @@ public record ClusterMetadata(
                         quorum,
                         security,
                         featureLevel,
+                        members,
                         appliedIndex),
                 new MetadataResult.Claimed(epoch, id));
     }
@@ -470,6 +484,7 @@ public record ClusterMetadata(
                 quorum,
                 security,
                 featureLevel,
+                members,
                 appliedIndex);
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
     }
@@ -495,6 +510,7 @@ public record ClusterMetadata(
                 quorum,
                 security,
                 level,
+                members,
                 appliedIndex);
         return new Applied(after, new MetadataResult.Changed(brokers.size()));
     }
@@ -586,6 +602,7 @@ public record ClusterMetadata(
                 quorum,
                 security,
                 featureLevel,
+                members,
                 appliedIndex);
     }
 
@@ -603,6 +620,7 @@ public record ClusterMetadata(
                 quorum,
                 security,
                 featureLevel,
+                members,
                 appliedIndex);
     }
 
@@ -619,6 +637,7 @@ public record ClusterMetadata(
                 quorum,
                 security,
                 featureLevel,
+                members,
                 appliedIndex);
     }
 
@@ -635,6 +654,7 @@ public record ClusterMetadata(
                 after,
                 security,
                 featureLevel,
+                members,
                 appliedIndex);
     }
 
@@ -652,6 +672,7 @@ public record ClusterMetadata(
                 quorum,
                 after,
                 featureLevel,
+                members,
                 appliedIndex);
     }
 

@@ -80,7 +80,7 @@ public sealed interface MetadataCommand {
     record DeleteTopic(long epoch, String name, long topicId) implements MetadataCommand {}
 
     /**
-     * Allocates a block of producer ids.
+     * Allocates a block of producer ids. The broker proposes this itself, so it needs no running controller.
      *
      * @param brokerId the only broker that may hand them out
      */
@@ -163,4 +163,25 @@ public sealed interface MetadataCommand {
 
     /** Raises the feature level, if every broker supports the new one. */
     record UpgradeFeatures(long epoch, int level) implements MetadataCommand {}
+
+    /** A change of the {@link MemberDecisions}. Any broker may propose it, because it decides where the controller runs. */
+    sealed interface MemberChange extends MetadataCommand {
+        /** Returns the generation that the proposer considers current. It takes the place of the controller epoch. */
+        long generation();
+
+        @Override
+        default long epoch() {
+            return 0;
+        }
+    }
+
+    /** Starts the generation after {@code generation}, with one member. */
+    record StartGeneration(long generation, long seedBootId) implements MemberChange {}
+
+    /** Removes members from the Akka cluster. */
+    record DownMembers(long generation, long proposerBootId, List<Long> bootIds) implements MemberChange {
+        public DownMembers {
+            bootIds = List.copyOf(bootIds);
+        }
+    }
 }

@@ -12,6 +12,7 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.security.Principal;
@@ -52,6 +53,8 @@ public final class MetadataCodec {
             Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
             Map.entry("set-voters", MetadataCommand.SetVoters.class),
             Map.entry("upgrade-features", MetadataCommand.UpgradeFeatures.class),
+            Map.entry("start-generation", MetadataCommand.StartGeneration.class),
+            Map.entry("down-members", MetadataCommand.DownMembers.class),
             Map.entry("change-security", MetadataCommand.ChangeSecurity.class));
 
     private static final Map<Class<? extends MetadataCommand>, String> NAMES =
@@ -118,7 +121,9 @@ public final class MetadataCodec {
     static ClusterMetadata decodeState(Payload payload) {
         try {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-            return JSON.treeToValue(withoutVersion(tree), ClusterMetadata.class);
+            ObjectNode state = withoutVersion(tree);
+            state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
+            return JSON.treeToValue(state, ClusterMetadata.class);
         } catch (IOException e) {
             throw malformed(e);
         }

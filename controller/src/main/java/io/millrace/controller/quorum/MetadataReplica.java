@@ -38,7 +38,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -62,24 +61,12 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     public static final String TOPIC = "__metadata";
 
     private static final Duration CHECK_MEMBERS_INTERVAL = Duration.ofMillis(500);
-    private static final int FORWARDED_TRACKED_MAX = 10;
+    private static final int FORWARDED_TRACKED_MAX = 100;
     private static final int READ_BYTES_MAX = 1 << 20;
 
     /** Returns the id of the metadata replica on a broker. */
     public static ReplicaId idOn(int brokerId) {
         return new ReplicaId(TOPIC, 0, 0, brokerId);
-    }
-
-    /**
-     * Returns a function that sends proposals to this broker's replica. Until the broker is a cluster member, it
-     * replies that there is no leader.
-     */
-    public static Consumer<Propose> proposerFor(int brokerId, PeerRouter replicas) {
-        return propose -> {
-            if (!replicas.send(idOn(brokerId), propose)) {
-                propose.replyTo().tell(new ProposalOutcome.NoLeader(propose.requestId()));
-            }
-        };
     }
 
     /**
@@ -98,6 +85,9 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     @SerialName("metadata.forwarded-proposal")
     public record ForwardedProposal(long requestId, String command, ActorRef<ProposalOutcome> replyTo)
             implements ReplicaMessage, JacksonSerializable {}
+
+    /** Reports that messages to or from a broker may have been lost. Local only. */
+    public record MessagesLost(int brokerId) implements ReplicaMessage {}
 
     private enum CheckMembers implements ReplicaMessage {
         INSTANCE
@@ -208,6 +198,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(ReplicaMessage.PeerMessage.class, this::onPeerMessage)
                 .onMessage(Propose.class, this::onPropose)
                 .onMessage(ForwardedProposal.class, this::onForwardedProposal)
+                .onMessage(MessagesLost.class, this::onMessagesLost)
                 .onMessageEquals(CheckMembers.INSTANCE, this::onCheckMembers)
                 .onMessage(PartitionCommand.TransferLeadership.class, this::onTransferLeadership)
                 .onMessage(LeadershipTransfer.Internal.class, this::onTransferEvent)
@@ -275,6 +266,19 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             long proposalId = proposals.register(leaderTerm, requestId, replyTo);
             raft.tell(new RaftCommand.Propose(leaderTerm, proposalId, MetadataCodec.encode(command)));
         }
+    }
+
+    private Behavior<ReplicaMessage> onMessagesLost(MessagesLost lost) {
+        if (leader.equals(OptionalInt.of(lost.brokerId))) {
+            abandonForwardedProposals();
+        }
+        return this;
+    }
+
+    /** Proposers that already have the leader's reply ignore this one. */
+    private void abandonForwardedProposals() {
+        forwardedProposals.forEach(open -> open.replyTo.tell(new ProposalOutcome.OutcomeUnknown(open.requestId)));
+        forwardedProposals.clear();
     }
 
     private Behavior<ReplicaMessage> onCheckMembers() {
@@ -353,10 +357,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             leaderTerm = newLeaderTerm;
         }
         if (term != changed.term() || !leader.equals(changed.leader())) {
-            // The old leader may have failed with these proposals. Proposers that already got its reply ignore this
-            // one.
-            forwardedProposals.forEach(open -> open.replyTo.tell(new ProposalOutcome.OutcomeUnknown(open.requestId)));
-            forwardedProposals.clear();
+            abandonForwardedProposals();
             term = changed.term();
             leader = changed.leader();
             getContext()

@@ -103,7 +103,9 @@ class ClusterMetadataTest {
 
     @Test
     void everyCommandTypeIsCovered() {
-        assertThat(commandsOfEpochOne().map(Object::getClass))
+        // A member change has no epoch.
+        assertThat(Stream.<Class<?>>concat(
+                        commandsOfEpochOne().map(Object::getClass), Stream.of(MetadataCommand.MemberChange.class)))
                 .containsExactlyInAnyOrder(MetadataCommand.class.getPermittedSubclasses());
     }
 

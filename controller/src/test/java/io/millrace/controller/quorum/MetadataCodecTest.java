@@ -84,7 +84,9 @@ class MetadataCodecTest {
             new MetadataCommand.SetBrokerSettings(5, OptionalInt.of(2), new TreeMap<>()),
             new MetadataCommand.SetRebalancing(5, true),
             new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))),
-            new MetadataCommand.UpgradeFeatures(5, 2));
+            new MetadataCommand.UpgradeFeatures(5, 2),
+            new MetadataCommand.StartGeneration(3, -7),
+            new MetadataCommand.DownMembers(4, -7, List.of(8L, 9L)));
 
     @Test
     void commandFormatMatchesTheGoldenFile() throws IOException {
@@ -122,6 +124,10 @@ class MetadataCodecTest {
         String golden = String.join("", golden("metadata-snapshot-v2.json"));
         assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8)).isEqualTo(golden);
         assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
+        String ofFirstRelease = golden.replaceFirst("\"members\":\\{.*?},", "");
+        assertThat(ofFirstRelease).doesNotContain("generation");
+        assertThat(MetadataCodec.decodeState(Payload.wrap(ofFirstRelease.getBytes(StandardCharsets.UTF_8))))
+                .isEqualTo(metadata);
         assertThat(MetadataCodec.decodeState(MetadataCodec.encodeState(ClusterMetadata.EMPTY)))
                 .isEqualTo(ClusterMetadata.EMPTY);
     }
@@ -198,7 +204,10 @@ class MetadataCodecTest {
         assertThat(Stream.concat(COMMANDS.stream(), SECURITY_COMMANDS.stream())
                         .<Class<?>>map(Object::getClass)
                         .distinct())
-                .containsExactlyInAnyOrder(MetadataCommand.class.getPermittedSubclasses());
+                .containsExactlyInAnyOrderElementsOf(Stream.of(MetadataCommand.class.getPermittedSubclasses())
+                        .<Class<?>>flatMap(
+                                type -> type.isSealed() ? Stream.of(type.getPermittedSubclasses()) : Stream.of(type))
+                        .toList());
     }
 
     @Test

@@ -12,7 +12,6 @@ import akka.actor.typed.javadsl.Behaviors;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.millrace.controller.NoReplicas;
 import io.millrace.controller.Samples;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -285,16 +284,6 @@ class MetadataReplicaTest {
     // Proposals
 
     @Test
-    void proposalBeforeTheBrokerJoinsGetsNoLeader() { // Regression test: the proposal was dropped,
-        // which delayed startup by five seconds.
-        TestProbe<ProposalOutcome> replies = KIT.createTestProbe();
-        MetadataReplica.proposerFor(1, NoReplicas.INSTANCE)
-                .accept(new MetadataReplica.Propose(7, new MetadataCommand.ClaimController(0, 1, "c"), replies.ref()));
-
-        replies.expectMessage(new ProposalOutcome.NoLeader(7));
-    }
-
-    @Test
     void proposalOnTheLeaderCompletesWhenApplied() {
         becomeLeader(1);
         MetadataCommand claim = new MetadataCommand.ClaimController(0, 1, "c");
@@ -363,6 +352,15 @@ class MetadataReplicaTest {
         outcomes.expectMessage(new ProposalOutcome.OutcomeUnknown(5));
         follow(3, 2);
         outcomes.expectNoMessage();
+    }
+
+    @Test
+    void forwardedProposalHasAnUnknownOutcomeWhenTheRouteToTheLeaderChanges() {
+        follow(1, 2);
+        propose(5, register(1, 1));
+        leader.receiveMessage();
+        replica.tell(new MetadataReplica.MessagesLost(2));
+        outcomes.expectMessage(new ProposalOutcome.OutcomeUnknown(5));
     }
 
     @Test
@@ -490,10 +488,9 @@ class MetadataReplicaTest {
 
     @Test
     void peerMessagesAreDeliveredToTheRaftMember() {
-        ReplicaMessage.PeerMessage message = new ReplicaMessage.PeerMessage(
-                "c",
-                KIT.<ReplicaMessage.PeerMessage>createTestProbe().getRef(),
-                new Message.AppendAccepted(new NodeId(2), new NodeId(1), 1, 1));
+        ReplicaMessage.PeerMessage message =
+                new ReplicaMessage.PeerMessage(new Message.AppendAccepted(new NodeId(2), new NodeId(1), 1, 1));
+
         replica.tell(message);
 
         raft.expectMessage(new RaftCommand.Deliver(message));

@@ -20,4 +20,8 @@ public final class LedPartitions {
     public void forEach(BiConsumer<ReplicaId, LoadMeter> action) {
         meters.forEach(action);
     }
+
+    public boolean hasLaggingMembers() {
+        return meters.values().stream().anyMatch(meter -> meter.laggingMembers() > 0);
+    }
 }

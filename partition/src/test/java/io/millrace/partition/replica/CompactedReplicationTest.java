@@ -151,9 +151,8 @@ class CompactedReplicationTest {
                 id,
                 0,
                 Payload.wrap(new byte[10]));
-        TestProbe<PeerMessage> sender = KIT.createTestProbe();
         await(() -> {
-            group.replica(follower).tell(new PeerMessage("", sender.getRef(), chunk));
+            group.replica(follower).tell(new PeerMessage(chunk));
             assertThat(disk(follower).storage.list()).anyMatch(name -> name.endsWith(".compacted.tmp"));
         });
         assertThat(disk(follower).storage.list())

@@ -377,15 +377,8 @@ class PartitionActorTest {
             int broker = leader.replica().brokerId();
             journal.failNextPersisted("raft|" + group.id(broker).entityId());
             group.replica(broker)
-                    .tell(new ReplicaMessage.PeerMessage(
-                            "",
-                            kit.<ReplicaMessage.PeerMessage>createTestProbe().getRef(),
-                            new Message.AppendRejected(
-                                    new NodeId(broker % 3 + 1),
-                                    new NodeId(broker),
-                                    leader.term() + 5,
-                                    0,
-                                    LogPosition.ZERO)));
+                    .tell(new ReplicaMessage.PeerMessage(new Message.AppendRejected(
+                            new NodeId(broker % 3 + 1), new NodeId(broker), leader.term() + 5, 0, LogPosition.ZERO)));
             kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
                 assertHasFailed(group, broker, "");
                 return null;
@@ -404,11 +397,8 @@ class PartitionActorTest {
             journal.failNextPersisted(
                     "raft|" + group.id(1).entityId(), new IOException("IO error: 000007.log: No space left on device"));
             group.replica(1)
-                    .tell(new ReplicaMessage.PeerMessage(
-                            "",
-                            kit.<ReplicaMessage.PeerMessage>createTestProbe().getRef(),
-                            new Message.VoteRequest(
-                                    new NodeId(2), new NodeId(1), 100, new LogPosition(100, 99), true)));
+                    .tell(new ReplicaMessage.PeerMessage(new Message.VoteRequest(
+                            new NodeId(2), new NodeId(1), 100, new LogPosition(100, 99), true)));
             broker.receiveMessage(ReplicaGroup.TIMEOUT);
         }
     }

@@ -23,7 +23,6 @@ import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
 import io.millrace.partition.raft.runtime.ElectionLimiter;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.ReassignmentThrottle;
@@ -215,11 +214,9 @@ public final class ReplicaGroup implements AutoCloseable {
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
                 new Network(broker),
                 PeerTransport.NONE,
-                new BrokerReachabilityWatcher(),
                 new ElectionLimiter(),
                 throttle,
                 metrics,
-                () -> "",
                 () -> System.nanoTime() / 1_000_000,
                 wallClockMillis::get);
         running.put(

@@ -7,107 +7,100 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
- * A simulated failure detector. It notifies a quiesced member when a watched node is unreachable or has restarted, with
- * a delay of seconds and occasional false positives. It also notifies most members when a process's connections close.
+ * The simulated failure detector of one run of a member. Like {@code PeerMonitor}, it reports every change of every
+ * other node, and it reports a restart as unreachable and then reachable. Reports are late by up to three seconds, and
+ * some are false while faults are injected.
  */
 final class FailureDetector {
     private static final long CHECK_INTERVAL_MICROS_MAX = 1_500_000;
-    private static final long CLOSES_WITHIN_MICROS = 50_000;
+    private static final long CONNECTION_DELAY_MICROS_MAX = 50_000;
 
+    private final Shell shell;
     private final World world;
     private final SplittableRandom random;
-    private long quiesceCount;
+    /** The start count of each node that is considered reachable. */
+    private final Map<NodeId, Integer> reachable = new TreeMap<>();
+    /** The nodes that were silent at the last check. */
+    private final Set<NodeId> suspected = new TreeSet<>();
 
-    FailureDetector(World world, SplittableRandom random) {
+    FailureDetector(Shell shell, World world, SplittableRandom random) {
+        this.shell = shell;
         this.world = world;
         this.random = random;
     }
 
-    /**
-     * Watches the nodes until the member's watched set changes. A sole voter watches no node, but may still await a
-     * learner.
-     */
-    void watch(Shell quiesced, Set<NodeId> nodes) {
-        if (!nodes.isEmpty() || !quiesced.core().awaitedPeers().isEmpty()) {
-            quiesceCount++;
-            Map<NodeId, Integer> startCounts = new TreeMap<>();
-            nodes.forEach(node -> startCounts.put(node, member(node).startCount()));
-            scheduleCheck(quiesced, nodes, startCounts, false);
+    /** Starts the checks. The initial state is not reported, so the member must query {@link #isReachable}. */
+    void start() {
+        world.members.values().stream()
+                .filter(this::isHeard)
+                .forEach(other -> reachable.put(other.id, other.startCount()));
+        scheduleCheck();
+    }
+
+    boolean isReachable(NodeId node) {
+        return node.equals(shell.id()) || reachable.containsKey(node);
+    }
+
+    /** Usually notices at once that a process has opened or closed its connections. A power failure closes none. */
+    void onConnectionsChanged(SimulatedMember other) {
+        if (!world.network.isCut(other.id, shell.id()) && random.nextInt(10) > 0) {
+            world.timeline.after(1 + random.nextLong(CONNECTION_DELAY_MICROS_MAX), () -> {
+                suspected.add(other.id);
+                check(other);
+            });
         }
     }
 
-    /**
-     * Reports that a process has ended and its connections were closed. Not used for power failures, which close no
-     * connections.
-     */
-    void processEnded(NodeId ended) {
-        for (Shell other : world.shells()) {
-            boolean isNotified = world.behavior.detectsFailures()
-                    && !world.network.isCut(ended, other.id())
-                    && random.nextInt(10) > 0;
-            if (isNotified) {
-                NodeId reported =
-                        // a false positive, as if the connection to the leader had failed
-                        random.nextInt(30) > 0 ? ended : other.leader().orElse(ended);
-                world.timeline.after(
-                        1 + random.nextLong(CLOSES_WITHIN_MICROS),
-                        () -> other.deliver(new Input.PeerUnreachable(reported)));
-            }
-        }
-    }
-
-    /** Returns how many times a member has quiesced. */
-    long quiesceCount() {
-        return quiesceCount;
-    }
-
-    private void scheduleCheck(
-            Shell quiesced, Set<NodeId> nodes, Map<NodeId, Integer> startCounts, boolean suspicious) {
+    private void scheduleCheck() {
         world.timeline.after(1 + random.nextLong(CHECK_INTERVAL_MICROS_MAX), () -> {
-            if (quiesced.hasStopped() || quiesced.watched() != nodes) {
-                return;
+            if (!shell.hasStopped()) {
+                world.members.values().forEach(this::check);
+                scheduleCheck();
             }
-            boolean falseAlarm = !world.faults.equals(FaultProfile.NONE) && random.nextInt(30) == 0;
-            boolean suspectsAny = false;
-            for (Map.Entry<NodeId, Integer> node : startCounts.entrySet()) {
-                boolean lost =
-                        world.behavior.detectsFailures() && isLost(quiesced.id(), node.getKey(), node.getValue());
-                suspectsAny |= lost;
-                if (falseAlarm || (lost && suspicious)) {
-                    quiesced.deliver(new Input.PeerUnreachable(node.getKey()));
-                    return;
-                }
-            }
-            for (NodeId absent : quiesced.core().awaitedPeers()) {
-                if (!isLost(quiesced.id(), absent, member(absent).startCount())) {
-                    quiesced.deliver(new Input.PeerReachable(absent));
-                    return;
-                }
-            }
-            scheduleCheck(quiesced, nodes, startCounts, suspectsAny);
         });
     }
 
-    /** Returns an active leader's view of whether a node is reachable. The result is occasionally wrong. */
-    boolean believesReachable(NodeId from, NodeId node) {
-        boolean wrong = !world.faults.equals(FaultProfile.NONE) && random.nextInt(50) == 0;
-        return wrong
-                == (world.behavior.detectsFailures()
-                        && isLost(from, node, member(node).startCount()));
+    private void check(SimulatedMember other) {
+        if (!shell.isRunning() || other.id.equals(shell.id()) || !world.behavior.detectsFailures()) {
+            return;
+        }
+        if (!isHeard(other)) {
+            if (!suspected.add(other.id)) {
+                reportUnreachable(other.id);
+            }
+            return;
+        }
+        suspected.remove(other.id);
+        if (!Objects.equals(reachable.get(other.id), other.startCount())) {
+            reportUnreachable(other.id);
+            reachable.put(other.id, other.startCount());
+            shell.deliver(new Input.PeerReachable(other.id));
+        } else if (injectsReport()) {
+            reportUnreachable(other.id); // a false positive, which the next check corrects
+        } else if (injectsReport()) {
+            shell.deliver(new Input.PeerReachable(other.id)); // a new route
+        }
     }
 
-    private boolean isLost(NodeId from, NodeId node, int startCount) {
-        Shell shell = member(node).shell();
-        return shell == null
-                || !shell.isRunning()
-                || member(node).startCount() != startCount
-                || world.network.isCut(from, node)
-                || world.network.isCut(node, from);
+    private boolean injectsReport() {
+        return random.nextInt(30) == 0 && !world.faults.equals(FaultProfile.NONE) && !world.faults.hasOnlySlowDisks();
     }
 
-    private SimulatedMember member(NodeId node) {
-        return Objects.requireNonNull(world.members.get(node));
+    private void reportUnreachable(NodeId node) {
+        if (reachable.remove(node) != null) {
+            shell.deliver(new Input.PeerUnreachable(node));
+        }
+    }
+
+    private boolean isHeard(SimulatedMember other) {
+        Shell running = other.shell();
+        return !world.behavior.detectsFailures()
+                || (running != null
+                        && running.isRunning()
+                        && !world.network.isCut(shell.id(), other.id)
+                        && !world.network.isCut(other.id, shell.id()));
     }
 }

@@ -149,8 +149,8 @@ class MutatedCoreTest {
             Mutant.of(
                     "a leader does not step down without a majority",
                     CORE,
-                    "leadership.hasLostQuorum(nowMillis)",
-                    "leadership.hasLostQuorum(nowMillis) && nowMillis < 0"),
+                    "leadership.hasLostQuorum(nowMillis, state.unreachable())",
+                    "leadership.hasLostQuorum(nowMillis, state.unreachable()) && nowMillis < 0"),
             Mutant.of(
                     "a heartbeat is acknowledged only when the whole log is durable",
                     FOLLOWER,

@@ -32,7 +32,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Random;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -61,6 +60,7 @@ final class Shell implements SimulatedLogWriter.Listener {
     private static final long NO_TIMER = Long.MAX_VALUE;
 
     final SimulatedMember member;
+    final FailureDetector failureDetector;
     private final int run;
     private final World world;
     private final SplittableRandom random;
@@ -99,8 +99,7 @@ final class Shell implements SimulatedLogWriter.Listener {
     private long committedIndex;
 
     private long journalMicrosMax = 4_000;
-    private Set<NodeId> watched = Set.of();
-    private Set<NodeId> awaited = Set.of();
+    private boolean quiesced;
 
     /**
      * Creates the shell for an opened log.
@@ -118,6 +117,7 @@ final class Shell implements SimulatedLogWriter.Listener {
         this.run = run;
         this.world = world;
         this.random = random;
+        this.failureDetector = new FailureDetector(this, world, random.split());
         this.writer = new SimulatedLogWriter(world, random.split(), member.disk, this);
         this.log = new SimulatedReplicaLog(
                 opened,
@@ -154,6 +154,8 @@ final class Shell implements SimulatedLogWriter.Listener {
     }
 
     void startUp() {
+        failureDetector.start();
+        world.onConnectionsChanged(member);
         world.checks.checkConfigurationMatchesLog(this);
         setTimer(core.deadlineMillis());
         if (!world.target().isEmpty()) {
@@ -371,11 +373,10 @@ final class Shell implements SimulatedLogWriter.Listener {
             role = change.role();
             leader = change.leader();
         });
-        if (!watched.equals(core.watchedPeers()) || !awaited.equals(core.awaitedPeers())) {
-            watched = core.watchedPeers();
-            awaited = core.awaitedPeers();
-            world.failureDetector.watch(this, watched);
+        if (core.isQuiesced() && !quiesced) {
+            world.quiesceCount++;
         }
+        quiesced = core.isQuiesced();
         world.trace.at(member.id, input, state());
         if (core.isLeaderIn(core.term())
                 && output.append().stream().anyMatch(entry -> entry.type() == EntryType.CONFIGURATION)) {
@@ -639,7 +640,7 @@ final class Shell implements SimulatedLogWriter.Listener {
         }
         timerMillis = NO_TIMER;
         if (member.clock.nowMillis() >= core.deadlineMillis()) {
-            if (core.isLeaderIn(core.term())) {
+            if (!core.isCampaignDue(member.clock.nowMillis())) {
                 updateReachability();
             }
             deliver(new Input.TimePassed());
@@ -650,7 +651,7 @@ final class Shell implements SimulatedLogWriter.Listener {
 
     private void updateReachability() {
         for (NodeId node : core.membership().members().keySet()) {
-            boolean isReachable = node.equals(member.id) || world.failureDetector.believesReachable(member.id, node);
+            boolean isReachable = failureDetector.isReachable(node);
             if (isReachable == core.isUnreachable(node)) {
                 deliver(isReachable ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
             }
@@ -665,14 +666,6 @@ final class Shell implements SimulatedLogWriter.Listener {
 
     boolean hasStopped() {
         return stopped;
-    }
-
-    /**
-     * Returns the nodes that this member watches while it is quiesced. The same instance is returned until the set
-     * changes.
-     */
-    Set<NodeId> watched() {
-        return watched;
     }
 
     boolean considersItselfLeader() {

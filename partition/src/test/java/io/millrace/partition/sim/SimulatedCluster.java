@@ -3,11 +3,15 @@ package io.millrace.partition.sim;
 import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.RaftSettings;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.TreeSet;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
@@ -30,6 +34,7 @@ final class SimulatedCluster {
     private final World world;
     private final Clients clients;
     private final Chaos chaos;
+    private final SplittableRandom random;
 
     SimulatedCluster(long seed) {
         this(Scenario.ofSeed(seed), ShellBehavior.CORRECT, Set.of(), ObservableStateMachine::ofPartition);
@@ -47,7 +52,7 @@ final class SimulatedCluster {
             Set<Property> unchecked,
             Supplier<ObservableStateMachine> stateMachines) {
         this.scenario = scenario;
-        SplittableRandom random = new SplittableRandom(scenario.seed());
+        this.random = new SplittableRandom(scenario.seed());
         this.world = World.singleGroup(scenario, behavior, unchecked, stateMachines, random.split());
         this.clients = new Clients(world, random.split());
         this.chaos = new Chaos(world, random.split());
@@ -68,26 +73,19 @@ final class SimulatedCluster {
     /**
      * Ends all faults and checks liveness. Within {@value #RECOVERY_MILLIS} ms of virtual time, a leader must be
      * elected, commit new proposals, and bring all members to the same log, including everything that was ever
-     * acknowledged. Finally, the group quiesces and must survive the loss of its leader.
+     * acknowledged. Finally, the group quiesces and must survive the loss of its leader. Half of the seeds first
+     * require progress from a majority alone.
      */
     void heal() {
         withFailureReport(() -> {
             clients.stop();
             chaos.stop();
-            world.trace.global("healed");
             world.faults = FaultProfile.NONE;
-            world.network.heal(FaultProfile.NONE.network());
-            world.members.values().forEach(member -> {
-                member.disk.storage().clearFaults();
-                member.clock.runAt(1_000);
-                member.start();
-                Shell shell = member.shell();
-                if (shell != null) {
-                    shell.resume();
-                    shell.arm();
-                    shell.setDiskLatencyMicrosMax(4_000);
-                }
-            });
+            if (random.nextBoolean()) {
+                requireProgressOfAMajority();
+            }
+            world.trace.global("healed");
+            repair(world.members.keySet());
             world.shells().forEach(shell -> shell.deliver(new Input.TargetVoters(world.target())));
             long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
             long target = world.history.acknowledgedCount() + CLOSING_PROPOSALS;
@@ -106,6 +104,86 @@ final class SimulatedCluster {
             readAtEveryMember();
             loseLeaderWhileQuiesced();
         });
+    }
+
+    private void repair(Set<NodeId> nodes) {
+        world.network.healBetween(nodes);
+        for (NodeId node : nodes) {
+            SimulatedMember member = member(node);
+            member.disk.storage().clearFaults();
+            member.clock.runAt(1_000);
+            member.setStaysDown(false);
+            member.start();
+            Shell shell = member.shell();
+            if (shell != null) {
+                shell.resume();
+                shell.arm();
+                shell.setDiskLatencyMicrosMax(4_000);
+            }
+        }
+    }
+
+    /**
+     * Repairs only a random majority, which must then commit. The other members keep their cut links, lose some more, and
+     * do not restart. Ending all faults would hide a livelock that needs a lasting fault.
+     */
+    private void requireProgressOfAMajority() {
+        Set<NodeId> majority = new TreeSet<>(world.members.keySet());
+        List<NodeId> nodes = new ArrayList<>(majority);
+        Collections.shuffle(nodes, new Random(random.nextLong()));
+        for (NodeId node : nodes) {
+            majority.remove(node);
+            if (isHealthyMajority(majority)) {
+                freezeFaultsOf(node);
+            } else {
+                majority.add(node);
+            }
+        }
+        world.environment.note("faults are frozen, except among " + majority);
+        repair(majority);
+        long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
+        long appendedIndex =
+                world.shells().stream().mapToLong(Shell::lastIndex).max().orElse(0);
+        runUntil("progress of " + majority, deadlineMillis, () -> {
+            proposeIfIdle();
+            // A membership change that was in progress can make the other members necessary.
+            return !isHealthyMajority(majority)
+                    || world.shells().stream()
+                            .anyMatch(shell -> majority.contains(shell.id())
+                                    && shell.core().commitIndex() > appendedIndex + CLOSING_PROPOSALS);
+        });
+    }
+
+    private void freezeFaultsOf(NodeId node) {
+        member(node).setStaysDown(true);
+        Shell shell = member(node).shell();
+        if (shell != null) {
+            shell.setDiskLatencyMicrosMax(4_000); // A leader with a slow disk makes progress, but misses the deadline.
+        }
+        for (NodeId other : world.members.keySet()) {
+            if (random.nextBoolean()) {
+                world.network.cut(node, other);
+            }
+            if (random.nextBoolean()) {
+                world.network.cut(other, node);
+            }
+        }
+    }
+
+    private boolean isHealthyMajority(Set<NodeId> nodes) {
+        return world.checks
+                .possibleConfigurations()
+                .allMatch(configuration -> nodes.stream()
+                                .filter(node -> configuration.isVoter(node)
+                                        && member(node).isHealthy()
+                                        && configuration.incarnationOf(node)
+                                                == member(node).incarnation())
+                                .count()
+                        >= configuration.quorum());
+    }
+
+    private SimulatedMember member(NodeId node) {
+        return Objects.requireNonNull(world.members.get(node));
     }
 
     /** Waits for a pending reassignment, which may have to replace all members. */
@@ -203,8 +281,7 @@ final class SimulatedCluster {
     }
 
     Shell shell(NodeId member) {
-        return Objects.requireNonNull(
-                Objects.requireNonNull(world.members.get(member)).shell());
+        return Objects.requireNonNull(member(member).shell());
     }
 
     /** Returns whether no member is still recovering. */
@@ -238,7 +315,7 @@ final class SimulatedCluster {
 
     /** Returns how many times a member has quiesced. */
     long quiesceCount() {
-        return world.failureDetector.quiesceCount();
+        return world.quiesceCount;
     }
 
     FaultCounts faults() {

@@ -30,7 +30,7 @@ final class SimulatedMember {
     private final SplittableRandom random;
     private @Nullable Shell shell;
     private int startCount;
-    private boolean isDead;
+    private boolean staysDown;
     /** Whether bits on its disk have been flipped. The member may not have noticed yet. */
     private boolean corrupted;
     /** Whether opening the log revealed that corruption had lost flushed entries. */
@@ -208,7 +208,7 @@ final class SimulatedMember {
     }
 
     void start() {
-        if (shell != null || isDead || !machine.mayStart(this) || world.timeline.nowMicros() < bootsUntilMicros) {
+        if (shell != null || staysDown || !machine.mayStart(this) || world.timeline.nowMicros() < bootsUntilMicros) {
             return;
         }
         startCount++;
@@ -250,9 +250,14 @@ final class SimulatedMember {
         }
     }
 
+    /** Prevents or allows restarts. A running member continues to run. */
+    void setStaysDown(boolean staysDown) {
+        this.staysDown = staysDown;
+    }
+
     /** Stops the member permanently. */
     void die() {
-        isDead = true;
+        staysDown = true;
         crash(true);
     }
 
@@ -287,7 +292,7 @@ final class SimulatedMember {
             disk.crash(random);
         } else {
             disk.kill();
-            world.failureDetector.processEnded(id);
+            world.onConnectionsChanged(this);
         }
         return true;
     }

@@ -41,6 +41,12 @@ final class SimulatedNetwork {
         return cut.contains(new Link(from, to));
     }
 
+    /** Connects these nodes with each other and ends the message faults. All other cuts remain. */
+    void healBetween(Set<NodeId> nodes) {
+        cut.removeIf(link -> nodes.contains(link.from()) && nodes.contains(link.to()));
+        faults = FaultProfile.NONE.network();
+    }
+
     /** Removes all partitions and applies the given message faults from now on. */
     void heal(FaultProfile.Network from) {
         cut.clear();

@@ -28,12 +28,12 @@ final class World {
     final SimulatedNetwork network;
     final SafetyChecks checks;
     final LeaderChecks leaderChecks;
-    final FailureDetector failureDetector;
     final History history;
     final CompactionChecks compaction = new CompactionChecks(this);
     final Supplier<ObservableStateMachine> stateMachines;
     final TreeMap<NodeId, SimulatedMember> members = new TreeMap<>();
     FaultProfile faults;
+    long quiesceCount;
     final MembershipChanges membershipChanges;
     private final NavigableSet<NodeId> bootstrapVoters;
     private NavigableSet<NodeId> target = new TreeSet<>();
@@ -87,10 +87,14 @@ final class World {
         this.checks = new SafetyChecks(this, unchecked);
         this.leaderChecks = new LeaderChecks(this);
         this.history = new History(checks);
-        this.failureDetector = new FailureDetector(this, random.split());
         this.membershipChanges = new MembershipChanges(this, random.split());
         environment.groups.add(this);
         machines.forEach((id, machine) -> members.put(id, new SimulatedMember(id, this, machine, random.split())));
+    }
+
+    /** Notifies the failure detectors that a member's process has started or was killed. */
+    void onConnectionsChanged(SimulatedMember member) {
+        shells().forEach(shell -> shell.failureDetector.onConnectionsChanged(member));
     }
 
     void send(Message message) {

@@ -337,8 +337,7 @@ public final class ClusterAdminApi {
 
     private boolean hasPreferredLeader(TopicMetadata topic, int partition) {
         return leaders.leaderOf(new PartitionKey(topic.id(), partition))
-                .filter(leader ->
-                        leader.reachable() && leader.broker().equals(OptionalInt.of(topic.preferredLeader(partition))))
+                .filter(leader -> leader.broker().equals(OptionalInt.of(topic.preferredLeader(partition))))
                 .isPresent();
     }
 

@@ -3,7 +3,6 @@ package io.millrace.broker.api.admin;
 import io.millrace.broker.api.metadata.MetadataConversions;
 import io.millrace.broker.api.metadata.ReplicationWarnings;
 import io.millrace.broker.routing.ActiveReassignment;
-import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.api.ControllerReply;
@@ -127,7 +126,6 @@ final class ReassignmentConversions {
                         .filter(broker -> !target.contains(broker))
                         .forEach(broker -> reassigning.merge(broker, 1, Integer::sum));
                 leaders.leaderOf(new PartitionKey(topic.id(), partition))
-                        .filter(Leader::reachable)
                         .ifPresent(leader -> leader.broker().ifPresent(broker -> led.merge(broker, 1, Integer::sum)));
             }
         }

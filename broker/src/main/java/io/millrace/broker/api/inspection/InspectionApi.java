@@ -441,9 +441,7 @@ public final class InspectionApi {
     private Topic toResponse(TopicMetadata topic) {
         List<Partition> partitions = new ArrayList<>();
         for (int number = 0; number < topic.partitionCount(); number++) {
-            Optional<Leader> leader = sources.leaders()
-                    .leaderOf(new PartitionKey(topic.id(), number))
-                    .filter(Leader::reachable);
+            Optional<Leader> leader = sources.leaders().leaderOf(new PartitionKey(topic.id(), number));
             partitions.add(new Partition(
                     number,
                     topic.replicas(number),

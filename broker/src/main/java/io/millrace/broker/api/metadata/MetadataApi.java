@@ -61,14 +61,25 @@ public final class MetadataApi {
     private final TopicLookup topics;
     private final LeaderHints leaders;
     private final IntPredicate alive;
+    private final IntPredicate suspected;
     private final Executor nextCheck;
 
+    /**
+     * @param suspected tests whether a broker has begun to be silent. It is then left out, before its partitions elect new
+     *     leaders, because a client that connects to a frozen broker waits for a whole request timeout.
+     */
     public MetadataApi(
-            AccessControl access, TopicLookup topics, LeaderHints leaders, IntPredicate alive, Executor executor) {
+            AccessControl access,
+            TopicLookup topics,
+            LeaderHints leaders,
+            IntPredicate alive,
+            IntPredicate suspected,
+            Executor executor) {
         this.access = access;
         this.topics = topics;
         this.leaders = leaders;
-        this.alive = alive;
+        this.alive = alive.and(suspected.negate());
+        this.suspected = suspected;
         this.nextCheck = CompletableFuture.delayedExecutor(ELECTION_CHECK_MILLIS, TimeUnit.MILLISECONDS, executor);
     }
 
@@ -89,6 +100,12 @@ public final class MetadataApi {
                 .toList();
         int controller = known.controllerId().stream().filter(alive).findFirst().orElse(leaders.broker());
         return new Cluster(known.clusterId().orElse(""), controller, brokers);
+    }
+
+    /** Returns whether this broker reaches no majority of the brokers. The others may then know leaders that it does not. */
+    public boolean isInMinority() {
+        List<Node> brokers = cluster().brokers();
+        return brokers.stream().filter(Node::alive).count() <= brokers.size() / 2;
     }
 
     /** Returns all topics that the caller may describe, including internal ones. */
@@ -153,6 +170,7 @@ public final class MetadataApi {
     private Optional<CurrentLeader> leader(long topicId, int partition) {
         return leaders.leaders()
                 .readyLeaderOf(new PartitionKey(topicId, partition))
+                .filter(leader -> !suspected.test(leader.broker().orElseThrow()))
                 .map(leader -> {
                     int broker = leader.broker().orElseThrow();
                     return new CurrentLeader(broker, (int) leader.term(), broker == leaders.broker());

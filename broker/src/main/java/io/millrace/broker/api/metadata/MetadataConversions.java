@@ -1,6 +1,5 @@
 package io.millrace.broker.api.metadata;
 
-import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -27,12 +26,10 @@ public final class MetadataConversions {
         for (int number = 0; number < topic.partitionCount(); number++) {
             Partition.Builder partition =
                     Partition.newBuilder().setPartition(number).addAllReplicas(topic.replicas(number));
-            leaders.leaderOf(new PartitionKey(topic.id(), number))
-                    .filter(Leader::reachable)
-                    .ifPresent(leader -> {
-                        leader.broker().ifPresent(partition::setLeader);
-                        partition.setLeaderTerm(leader.term());
-                    });
+            leaders.leaderOf(new PartitionKey(topic.id(), number)).ifPresent(leader -> {
+                leader.broker().ifPresent(partition::setLeader);
+                partition.setLeaderTerm(leader.term());
+            });
             builder.addPartitions(partition);
         }
         return builder.build();

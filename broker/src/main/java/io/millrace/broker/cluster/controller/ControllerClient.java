@@ -35,7 +35,7 @@ public final class ControllerClient {
     /** The topic name for changes that do not concern a single topic. */
     static final String NO_TOPIC = "";
 
-    private static final Duration RETRY_INTERVAL = Duration.ofSeconds(5);
+    private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
     private static final Duration APPLIED_CHECK_INTERVAL = Duration.ofMillis(5);
     /** The limit on checks of the local metadata. One or two are normally enough, but the metadata may be stalled. */
     private static final int APPLIED_CHECKS_MAX = 400;

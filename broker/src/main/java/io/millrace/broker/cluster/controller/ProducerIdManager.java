@@ -5,9 +5,14 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
-import io.millrace.controller.api.ControllerCommand;
-import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.MetadataResult;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.time.Duration;
+import java.util.OptionalLong;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -18,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * An allocator of producer ids that are unique for the lifetime of the cluster.
  *
- * <p>The controller allocates ids to each broker in blocks, so most requests need no round trip. The rest of a block is
- * discarded when the broker stops.
+ * <p>The broker proposes blocks of ids directly to the metadata group, and keeps one block in reserve. New producers
+ * therefore wait neither for the controller nor for an election. Unused ids are discarded when the broker stops.
  *
  * <p>The low bits of each id are random. A partition accepts any id that starts with sequence 0. If an id invented by
  * one client were later issued to another, that client's first batches would be dropped as duplicates.
@@ -28,8 +33,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ProducerIdManager {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
-    /** How much earlier the controller times out than the caller, so that the caller gets a specific error. */
-    private static final Duration TIMEOUT_MARGIN = Duration.ofMillis(500);
 
     private static final int RANDOM_BITS = 20;
 
@@ -40,11 +43,18 @@ public final class ProducerIdManager {
     private final RandomGenerator random;
     private long next;
     private long end;
+    private @Nullable Block reserve;
     /** Completes when a new block arrives. Null if no allocation is in flight. */
     private @Nullable CompletableFuture<Void> refill;
 
-    public ProducerIdManager(ActorSystem<?> system, ActorRef<ControllerCommand> controller, int brokerId) {
-        this(() -> allocate(system, controller, brokerId), new Random());
+    public ProducerIdManager(
+            ActorSystem<?> system, ActorRef<ReplicaMessage> metadataReplica, MetadataView view, int brokerId) {
+        this(
+                () -> allocate(
+                        system,
+                        metadataReplica,
+                        new MetadataCommand.AllocateProducerIds(view.current().controllerEpoch(), brokerId)),
+                new Random());
     }
 
     ProducerIdManager(Supplier<CompletionStage<Block>> allocation, RandomGenerator random) {
@@ -52,41 +62,46 @@ public final class ProducerIdManager {
         this.random = random;
     }
 
-    /**
-     * Returns an unused id. Fails with an {@link ApiException} if the block is exhausted and the controller is
-     * unavailable.
-     */
+    /** Returns an unused id. Fails with an {@link ApiException} if none is left and the metadata group is unavailable. */
     public CompletionStage<Long> next() {
-        CompletableFuture<Void> pendingRefill;
-        boolean startRefill = false;
+        OptionalLong id = take();
+        CompletionStage<Void> reserved = reserveBlock();
+        return id.isPresent()
+                ? CompletableFuture.completedFuture(id.getAsLong())
+                : reserved.thenCompose(done -> next());
+    }
+
+    private synchronized OptionalLong take() {
+        if (next == end && reserve != null) {
+            next = reserve.firstId();
+            end = next + reserve.count();
+            reserve = null;
+        }
+        return next < end
+                ? OptionalLong.of((next++ << RANDOM_BITS) | random.nextInt(1 << RANDOM_BITS))
+                : OptionalLong.empty();
+    }
+
+    /** Allocates the next block, unless one is in reserve or in flight. */
+    public CompletionStage<Void> reserveBlock() {
+        CompletableFuture<Void> started = new CompletableFuture<>();
         synchronized (this) {
-            if (next < end) {
-                return CompletableFuture.completedFuture((next++ << RANDOM_BITS) | random.nextInt(1 << RANDOM_BITS));
+            if (reserve != null) {
+                return CompletableFuture.completedFuture(null);
+            } else if (refill != null) {
+                return refill;
             }
-            if (refill == null) {
-                refill = new CompletableFuture<>();
-                startRefill = true;
-            }
-            pendingRefill = refill;
+            refill = started;
         }
-        CompletionStage<Long> result = pendingRefill.thenCompose(refilled -> next());
-        if (startRefill) {
-            CompletionStage<Void> unused = allocation.get().handle((block, thrown) -> {
-                completeRefill(pendingRefill, block, thrown);
-                return null;
-            });
-        }
-        return result;
+        var unused = allocation.get().whenComplete((block, thrown) -> completeRefill(started, block, thrown));
+        return started;
     }
 
     private void completeRefill(
             CompletableFuture<Void> pendingRefill, @Nullable Block block, @Nullable Throwable thrown) {
         synchronized (this) {
             refill = null;
-            if (block != null) {
-                next = block.firstId();
-                end = block.firstId() + block.count();
-            }
+            reserve = block;
         }
         if (thrown == null) {
             pendingRefill.complete(null);
@@ -96,23 +111,19 @@ public final class ProducerIdManager {
     }
 
     private static CompletionStage<Block> allocate(
-            ActorSystem<?> system, ActorRef<ControllerCommand> controller, int brokerId) {
-        long controllerTimeoutMillis = TIMEOUT.minus(TIMEOUT_MARGIN).toMillis();
-        return AskPattern.<ControllerCommand, ControllerReply>ask(
-                        controller,
-                        replyTo ->
-                                new ControllerCommand.AllocateProducerIds(brokerId, controllerTimeoutMillis, replyTo),
+            ActorSystem<?> system, ActorRef<ReplicaMessage> metadataReplica, MetadataCommand command) {
+        return AskPattern.<ReplicaMessage, ProposalOutcome>ask(
+                        metadataReplica,
+                        replyTo -> new MetadataReplica.Propose(0, command, replyTo),
                         TIMEOUT,
                         system.scheduler())
-                .handle((reply, thrown) -> {
-                    if (reply instanceof ControllerReply.ProducerIdsAllocated ids) {
+                .handle((outcome, thrown) -> {
+                    if (outcome instanceof ProposalOutcome.Applied applied
+                            && applied.result() instanceof MetadataResult.ProducerIdsAllocated ids) {
                         return new Block(ids.firstId(), ids.count());
                     }
                     // A retry is safe whatever the outcome was. At worst it wastes a block.
-                    throw new ApiError.ControllerUnavailable(
-                                    reply instanceof ControllerReply.Unavailable unavailable
-                                            ? unavailable.problem()
-                                            : "the controller did not allocate producer ids in time")
+                    throw new ApiError.ControllerUnavailable("the metadata quorum did not allocate producer ids")
                             .asException();
                 });
     }

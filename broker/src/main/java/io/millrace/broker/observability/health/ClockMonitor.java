@@ -6,8 +6,7 @@ import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
-import akka.actor.typed.receptionist.Receptionist;
-import akka.actor.typed.receptionist.ServiceKey;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
@@ -22,7 +21,7 @@ import java.util.concurrent.TimeUnit;
  * within a round is forgotten.
  */
 public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
-    static final ServiceKey<Command> KEY = ServiceKey.create(Command.class, "millrace-clock");
+    private static final String SERVICE = "clock";
     static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
 
     public sealed interface Command {}
@@ -47,7 +46,8 @@ public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
         INSTANCE
     }
 
-    private record Listing(Set<ActorRef<Command>> monitors) implements Command {}
+    /** The monitors of the other live brokers. */
+    record Listing(Set<ActorRef<Command>> monitors) implements Command {}
 
     private final int brokerId;
     private final ClusterClock clocks;
@@ -67,14 +67,16 @@ public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
         }));
     }
 
+    /** Connects a monitor to those of the other brokers. */
+    public static void connect(ActorRef<Command> monitor, PeerMessaging messaging) {
+        messaging.register(SERVICE, Command.class, monitor::tell);
+        messaging.<Command>subscribe(SERVICE, monitors -> monitor.tell(new Listing(Set.copyOf(monitors.values()))));
+    }
+
     private ClockMonitor(ActorContext<Command> context, int brokerId, ClusterClock clocks) {
         super(context);
         this.brokerId = brokerId;
         this.clocks = clocks;
-        ActorRef<Receptionist.Listing> listings = context.messageAdapter(
-                Receptionist.Listing.class, listing -> new Listing(listing.getServiceInstances(KEY)));
-        context.getSystem().receptionist().tell(Receptionist.register(KEY, context.getSelf()));
-        context.getSystem().receptionist().tell(Receptionist.subscribe(KEY, listings));
     }
 
     @Override

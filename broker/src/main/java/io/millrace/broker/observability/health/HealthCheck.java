@@ -9,10 +9,12 @@ import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.transport.PeerRoute;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.ByteSize;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -99,6 +101,19 @@ final class HealthCheck {
                 check.lagEntriesMax,
                 check.uncommittedEntriesMax);
         return new Result(check.findings, statistics, check.committed);
+    }
+
+    /** Returns the links of a broker that are bypassed by a relay. Both ends report the same subject. */
+    static List<Finding> brokenLinks(int brokerId, Collection<PeerRoute> routes) {
+        return routes.stream()
+                .filter(route -> !route.isDirect())
+                .map(route -> new Finding(
+                        Problem.LINK_DOWN,
+                        "link between brokers "
+                                + Math.min(brokerId, route.peer().brokerId()) + " and "
+                                + Math.max(brokerId, route.peer().brokerId()),
+                        "its traffic is relayed by broker " + route.via()))
+                .toList();
     }
 
     private void checkBroker() {

@@ -16,6 +16,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.transport.PeerRoute;
 import io.millrace.partition.replica.api.PartitionStatus;
 import java.time.Clock;
 import java.time.Duration;
@@ -63,6 +64,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
             Supplier<FileDescriptors> files,
             Supplier<List<String>> connectionLimitsReached,
             Supplier<List<Finding>> tlsFindings,
+            Supplier<Map<Integer, PeerRoute>> routes,
             ClusterClock clocks) {}
 
     private final Sources sources;
@@ -175,6 +177,8 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
                 sources.clocks().differences()));
         List<Finding> findings = new ArrayList<>(result.findings());
         findings.addAll(sources.tlsFindings().get());
+        findings.addAll(HealthCheck.brokenLinks(
+                sources.brokerId(), sources.routes().get().values()));
         HealthReport report = history.report(sources.brokerId(), clock.instant(), findings, result.statistics());
         health.update(report);
         if (byTimer) {

@@ -24,8 +24,8 @@ public enum Problem {
                     + " If the majority is permanently lost, use millrace recover (see docs/guides/recovery.md)."),
     CONTROLLER_FAILOVER(
             Severity.WARNING,
-            "No action is needed. Another broker takes over within 10 seconds of a crash, or within 40"
-                    + " seconds if the broker is unresponsive. Topics cannot be changed until then."),
+            "No action is needed. Another broker takes over within about 5 seconds if a request is waiting, and"
+                    + " otherwise within 15 seconds. Topics cannot be changed until then."),
     DISK_FULL(
             Severity.CRITICAL,
             "Free space on the disk of millrace.data-dir: delete topics, reduce their retention"
@@ -62,6 +62,11 @@ public enum Problem {
             "Restart the broker with its data directory. If that is lost, start it with an empty one;"
                     + " partitions with three or more replicas are then restored from the other replicas. If any"
                     + " have fewer, first read docs/guides/recovery.md."),
+    LINK_DOWN(
+            Severity.WARNING,
+            "Check the network and the firewalls between the two brokers, in both directions, for"
+                    + " millrace.cluster.replication-port and millrace.cluster.port. Until then, their traffic is slower"
+                    + " and depends on another broker."),
     DISK_LOW(
             Severity.WARNING,
             "Less than twice millrace.disk-reserve is free. Enlarge the disk, or reduce the retention of topics."),

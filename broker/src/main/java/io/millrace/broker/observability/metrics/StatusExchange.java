@@ -5,29 +5,27 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.SupervisorStrategy;
 import akka.actor.typed.javadsl.ActorContext;
-import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.actor.typed.receptionist.Receptionist;
-import akka.actor.typed.receptionist.ServiceKey;
 import io.millrace.broker.coordinator.group.GroupLagCache;
 import io.millrace.broker.observability.health.HealthReport;
 import io.millrace.broker.observability.health.HealthService;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /**
  * The exchange of health, traffic and consumer lag between brokers, so that any broker can show the whole cluster.
  * Nothing is sent until a caller asks. Thread-safe.
  */
 public final class StatusExchange {
-    private static final ServiceKey<StatusRequest> KEY = ServiceKey.create(StatusRequest.class, "millrace-status");
+    private static final String SERVICE = "status";
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final int LAGS_MAX = 200;
 
@@ -51,6 +49,7 @@ public final class StatusExchange {
     public record GroupLag(String group, String topic, long records) {}
 
     private final ActorSystem<?> system;
+    private final ActorRef<StatusRequest> local;
 
     /** Starts the actor that reports this broker's status, as a child of the context's actor. */
     public StatusExchange(ActorContext<?> context, HealthService health, RequestMeters requests, GroupLagCache lags) {
@@ -59,12 +58,9 @@ public final class StatusExchange {
             request.replyTo().tell(new BrokerStatus(health.last(), requests.traffic(), largest(lags)));
             return Behaviors.same();
         });
-        system.receptionist()
-                .tell(Receptionist.register(
-                        KEY,
-                        context.spawn(
-                                Behaviors.supervise(reporter).onFailure(SupervisorStrategy.resume()),
-                                "status-reporter")));
+        this.local =
+                context.spawn(Behaviors.supervise(reporter).onFailure(SupervisorStrategy.resume()), "status-reporter");
+        PeerMessaging.of(system).register(SERVICE, StatusRequest.class, local::tell);
     }
 
     private static List<GroupLag> largest(GroupLagCache lags) {
@@ -77,23 +73,21 @@ public final class StatusExchange {
 
     /** Returns the status of each broker that responds within two seconds, ordered by id. */
     public CompletionStage<List<BrokerStatus>> collect() {
-        CompletionStage<Receptionist.Listing> listing = AskPattern.ask(
-                system.receptionist(), replyTo -> Receptionist.find(KEY, replyTo), TIMEOUT, system.scheduler());
-        return listing.thenApply(found -> found.getServiceInstances(KEY))
-                .exceptionally(timeout -> Set.of())
-                .thenCompose(reporters -> {
-                    var responses = reporters.stream().map(this::ask).toList();
-                    return CompletableFuture.allOf(responses.toArray(CompletableFuture<?>[]::new))
-                            .thenApply(done -> responses.stream()
-                                    .flatMap(response -> response.join().stream())
-                                    .sorted(Comparator.comparingInt(
-                                            status -> status.health().brokerId()))
-                                    .toList());
-                });
+        var responses = Stream.concat(
+                        Stream.of(local), PeerMessaging.of(system).<StatusRequest>refsTo(SERVICE).values().stream())
+                .map(this::ask)
+                .toList();
+        return CompletableFuture.allOf(responses.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> responses.stream()
+                        .flatMap(response -> response.join().stream())
+                        .sorted(Comparator.comparingInt(
+                                status -> status.health().brokerId()))
+                        .toList());
     }
 
     private CompletableFuture<Optional<BrokerStatus>> ask(ActorRef<StatusRequest> reporter) {
-        return AskPattern.ask(reporter, StatusRequest::new, TIMEOUT, system.scheduler())
+        return PeerMessaging.of(system)
+                .ask(reporter, StatusRequest::new, TIMEOUT)
                 .handle((status, timeout) -> Optional.ofNullable(status))
                 .toCompletableFuture();
     }

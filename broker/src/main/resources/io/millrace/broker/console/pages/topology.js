@@ -1,7 +1,7 @@
 import { useState } from '../lib/hooks.js';
 import { get, useLoad } from '../api.js';
 import { count, plural, sentence, time } from '../format.js';
-import { badge, Card, Check, Empty, href, html, loaded, Page, Table } from '../ui.js';
+import { badge, Card, Check, Empty, href, html, loaded, Page, Table, Warnings } from '../ui.js';
 
 const DRAWN_MAX = 120;
 
@@ -23,10 +23,12 @@ export function Topology({ status }) {
           <span class="replica joining">Joining</span><span class="replica offline">No leader</span>
         </span>
       </div>
-      ${loaded(status, ({ brokers, controllerId }) => loaded(topics, data => {
+      ${loaded(status, ({ brokers, controllerId, problems }) => loaded(topics, data => {
         const shown = data.topics.filter(topic => topic.name.includes(text) && (internal || !isInternal(topic)));
         const replicas = Map.groupBy(shown.flatMap(replicasOf), replica => replica.broker);
+        const links = problems.find(({ problem }) => problem === 'LINK_DOWN')?.affected ?? [];
         return html`
+          <${Warnings} of=${links.map(({ subject, detail }) => `The ${subject} is down: ${detail}.`)} />
           <div class="racks">${[...Map.groupBy(brokers, broker => broker.rack)].map(([rack, members]) => html`
             <section class="rack">
               <h2 class="muted">${rack ? `Rack ${rack}` : 'No rack'}</h2>

@@ -53,7 +53,19 @@ class ProducerIdManagerTest {
         allocations.remove().complete(new ProducerIdManager.Block(7_000, 3));
         assertThat(waiting).extracting(CompletableFuture::join).containsExactlyInAnyOrder(7_000L, 7_001L);
         assertThat(next().join()).isEqualTo(7_002);
+        assertThat(allocations).as("the next block").hasSize(1);
+    }
+
+    @Test
+    void reservedBlockIsIssuedWhileTheMetadataGroupIsUnavailable() {
+        var unused = ids.reserveBlock();
+        allocations.remove().complete(new ProducerIdManager.Block(7_000, 2));
+        assertThat(ids.reserveBlock()).isCompleted();
         assertThat(allocations).isEmpty();
+
+        assertThat(next()).isCompletedWithValue(7_000L);
+        allocations.remove().completeExceptionally(new ApiError.ControllerUnavailable("no leader").asException());
+        assertThat(next()).isCompletedWithValue(7_001L);
     }
 
     @Test

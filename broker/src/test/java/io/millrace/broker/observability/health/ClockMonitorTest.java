@@ -10,6 +10,7 @@ import com.typesafe.config.ConfigFactory;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -32,7 +33,7 @@ class ClockMonitorTest {
     }
 
     /**
-     * Advances the clock until these differences are reported. The monitors discover each other and respond
+     * Advances the clock until these differences are reported. The monitors  respond
      * asynchronously.
      */
     private void awaitDifferences(Map<Integer, Duration> expected) {
@@ -47,10 +48,11 @@ class ClockMonitorTest {
 
     @Test
     void reportsMinimumSkewAndForgetsUnresponsiveBrokers() {
-        kit.spawn(ClockMonitor.create(1, clocks));
-        kit.spawn(ClockMonitor.create(2, aheadBy(Duration.ofMillis(-1))));
+        var own = kit.spawn(ClockMonitor.create(1, clocks));
+        var close = kit.spawn(ClockMonitor.create(2, aheadBy(Duration.ofMillis(-1))));
         ActorRef<ClockMonitor.Command> ahead = kit.spawn(ClockMonitor.create(3, aheadBy(Duration.ofSeconds(3))));
-        kit.spawn(ClockMonitor.create(4, aheadBy(Duration.ofSeconds(-3))));
+        var behind = kit.spawn(ClockMonitor.create(4, aheadBy(Duration.ofSeconds(-3))));
+        own.tell(new ClockMonitor.Listing(Set.of(close, ahead, behind)));
 
         Duration minimumSkew = Duration.ofSeconds(3).minusMillis(1);
         awaitDifferences(Map.of(2, Duration.ZERO, 3, minimumSkew, 4, minimumSkew));

@@ -86,6 +86,14 @@ final class Election {
         }
     }
 
+    /** Ends the backoff of a member whose pre-votes have failed, because this voter may complete its majority. */
+    void onPeerReachable(NodeId node) {
+        if (state.role() == Role.PRE_CANDIDATE && state.membership().isVoter(node)) {
+            timer.expireSoon(state.nowMillis());
+            timer.enableFastRetries();
+        }
+    }
+
     // ------------------------------------------------------------------------------------------------------- candidate
 
     /** Campaigns without waiting for the election timeout, and retries quickly. */
@@ -227,12 +235,29 @@ final class Election {
     }
 
     void onPreVoteRequest(PreVoteRequest request) {
+        if (request.term() > state.term()) {
+            onPeerUnreachable(request.from()); // A leader that campaigns has stepped down.
+        }
         boolean granted = state.isRecovered()
                 && request.term() > state.term()
                 && isUpToDate(request.lastPosition())
                 && !hasLiveLeaderOtherThan(request.from());
         long term = granted ? request.term() : state.term();
         state.send(new PreVoteResponse(state.self(), request.from(), term, granted));
+        if (granted && outranksSelf(request)) {
+            // Followers learn of a crash at the same moment. If both went on, they would split the vote.
+            if (state.role() == Role.PRE_CANDIDATE) {
+                state.stepDown();
+            }
+            timer.postpone(state.nowMillis());
+        } else if (!granted && state.role() == Role.PRE_CANDIDATE && !isUpToDate(request.lastPosition())) {
+            timer.expireSoon(state.nowMillis()); // That member cannot win, but it would vote for this one.
+        }
+    }
+
+    private boolean outranksSelf(PreVoteRequest request) {
+        return state.membership().isVoter(request.from())
+                && (!request.lastPosition().equals(log.last()) || request.from().compareTo(state.self()) < 0);
     }
 
     void onVoteRequest(VoteRequest request) {

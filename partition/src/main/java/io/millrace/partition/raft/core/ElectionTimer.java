@@ -22,8 +22,8 @@ final class ElectionTimer {
     private final Random random;
     private final long startedMillis;
     private long leaderContactMillis = NEVER_MILLIS;
-    /** Whether the leader's process is known to have ended since it was last heard. */
-    private boolean leaderUnreachable;
+    /** Until when the leader is presumed alive without another message. */
+    private long leaderAliveUntilMillis = NEVER_MILLIS;
 
     private long deadlineMillis;
     /** The number of campaigns since a leader was last heard. */
@@ -89,13 +89,22 @@ final class ElectionTimer {
         fastRetriesLeft = 0;
     }
 
-    /**
-     * Shortens the timeout because the shell reports that the leader is gone. A random delay remains, because many
-     * groups get this report at once.
-     */
+    /** Stops waiting for a leader that is gone. The other members may notice that a moment later, so retries are fast. */
     void onLeaderUnreachable(long nowMillis) {
-        leaderUnreachable = true;
-        deadlineMillis = nowMillis + random.nextLong(settings.electionTimeoutMillisMin() + 1);
+        leaderAliveUntilMillis = NEVER_MILLIS;
+        deadlineMillis = Long.MAX_VALUE;
+        expireSoon(nowMillis);
+        enableFastRetries();
+    }
+
+    /** Shortens the timeout. A random delay remains, which spreads the leadership of many groups over the members. */
+    void expireSoon(long nowMillis) {
+        deadlineMillis = Math.min(deadlineMillis, nowMillis + random.nextLong(settings.heartbeatMillis() + 1));
+    }
+
+    /** Gives another member's campaign time to finish. */
+    void postpone(long nowMillis) {
+        deadlineMillis = Math.max(deadlineMillis, nowMillis + settings.heartbeatMillis());
     }
 
     /** Sets the deadline to the time at which {@link #isBoundByLease} becomes false. */
@@ -104,14 +113,11 @@ final class ElectionTimer {
     }
 
     /**
-     * Restarts the timer after quiescence, during which the leader was silent by design. The leader gets one election
-     * timeout to send a message, without the extra silence timeout, because the member that woke this one may know that
-     * the leader is gone.
+     * Restarts the timer after quiescence, during which the leader was silent by design. The leader gets the full timeout,
+     * because the member that woke this one may itself be the slow one.
      */
     void onUnquiesced(long nowMillis) {
-        leaderContactMillis = Math.max(leaderContactMillis, nowMillis - settings.leaderSilenceTimeoutMillis());
-        onLeaderElected();
-        restart(nowMillis);
+        onLeaderContact(nowMillis, true);
     }
 
     /** Limits the wait to a normal election timeout after the leader has become unknown. */
@@ -121,18 +127,18 @@ final class ElectionTimer {
         deadlineMillis = Math.min(before, deadlineMillis);
     }
 
-    void onLeaderContact(long nowMillis) {
+    /** @param reachable whether the failure detector considers the leader alive; only then may it be silent for long */
+    void onLeaderContact(long nowMillis, boolean reachable) {
+        long silenceMillis = reachable ? settings.leaderSilenceTimeoutMillis() : 0;
         leaderContactMillis = nowMillis;
-        leaderUnreachable = false;
+        leaderAliveUntilMillis = nowMillis + settings.electionTimeoutMillisMin() + silenceMillis;
         onLeaderElected();
         restart(nowMillis);
-        deadlineMillis += settings.leaderSilenceTimeoutMillis();
+        deadlineMillis += silenceMillis;
     }
 
     boolean hasRecentLeaderContact(long nowMillis) {
-        return !leaderUnreachable
-                && nowMillis - leaderContactMillis
-                        < settings.electionTimeoutMillisMin() + settings.leaderSilenceTimeoutMillis();
+        return nowMillis < leaderAliveUntilMillis;
     }
 
     /**

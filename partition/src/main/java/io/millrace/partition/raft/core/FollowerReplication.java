@@ -33,7 +33,7 @@ final class FollowerReplication {
         if (state.role() != Role.FOLLOWER || !state.hasLeader(from)) {
             state.becomeFollower(state.term(), Optional.of(from));
         }
-        state.timer().onLeaderContact(state.nowMillis());
+        state.timer().onLeaderContact(state.nowMillis(), !state.unreachable().contains(from));
         rebuild.repeatRequestIfDue();
     }
 
@@ -67,7 +67,11 @@ final class FollowerReplication {
             return; // The sender has been deposed.
         }
         long index = quiesce.last().index();
-        if (log.verifiedIndex() == index && log.commitIndex() == index && log.durableIndex() >= index) {
+        // The failure detector will not report a leader again that it already considers unreachable.
+        if (!state.unreachable().contains(quiesce.from())
+                && log.verifiedIndex() == index
+                && log.commitIndex() == index
+                && log.durableIndex() >= index) {
             state.quiescence().quiesce();
         } else {
             // Later entries overtook the message, or this member lacks some of the earlier ones.

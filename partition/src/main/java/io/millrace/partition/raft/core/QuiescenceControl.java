@@ -11,17 +11,17 @@ import java.util.TreeSet;
  * The rules for when a leader quiesces its group and when a quiesced member wakes up. {@link Quiescence} explains why
  * they preserve liveness.
  *
- * <p>A quiesced member receives no heartbeats, so it relies on the failure detector, whose reports this class keeps. An
- * awake member judges its peers by the messages that it receives.
+ * <p>A quiesced member receives no heartbeats, so it relies on the failure detector alone.
  */
 final class QuiescenceControl {
     private final RaftState state;
     private final Quiescence quiescence;
-    private final Set<NodeId> unreachable = new TreeSet<>();
+    private final Set<NodeId> unreachable;
 
     QuiescenceControl(RaftState state) {
         this.state = state;
         this.quiescence = state.quiescence();
+        this.unreachable = state.unreachable();
     }
 
     /** Records a report of the failure detector, and wakes this member if the input requires it. */
@@ -63,37 +63,13 @@ final class QuiescenceControl {
         return reachable;
     }
 
-    /** See {@link RaftCore#watchedPeers}. */
-    Set<NodeId> watchedPeers() {
-        if (!quiescence.isQuiesced()) {
-            return Set.of();
-        }
-        LeaderState leadership = state.leadership();
-        if (leadership == null) {
-            return state.leader().map(Set::of).orElse(Set.of());
-        }
-        Set<NodeId> reachable = new TreeSet<>(leadership.peers().keySet());
-        reachable.removeAll(unreachable);
-        return reachable;
-    }
-
-    /** See {@link RaftCore#awaitedPeers}. */
-    Set<NodeId> awaitedPeers() {
-        LeaderState leadership = state.leadership();
-        if (!quiescence.isQuiesced() || leadership == null) {
-            return Set.of();
-        }
-        Set<NodeId> absent = new TreeSet<>(leadership.peers().keySet());
-        absent.retainAll(unreachable);
-        return absent;
-    }
-
     private boolean requiresWakeUp(Input input) {
         LeaderState leadership = state.leadership();
         if (input instanceof Input.PeerUnreachable lost) {
             return leadership == null ? state.hasLeader(lost.node()) : !isMajorityReachable();
         } else if (input instanceof Input.PeerReachable found) {
-            return leadership != null && leadership.isBehind(found.node());
+            // The leader's resignation may have been lost on the previous route.
+            return leadership == null ? state.hasLeader(found.node()) : leadership.isBehind(found.node());
         }
         return Quiescence.wakes(input, leadership != null, state.membership());
     }

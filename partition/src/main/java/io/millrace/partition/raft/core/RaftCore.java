@@ -39,7 +39,6 @@ import io.millrace.partition.raft.snapshot.SnapshotChunk;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -174,6 +173,8 @@ public final class RaftCore {
             rebuild.onLogCorrupted();
         } else if (input instanceof Input.PeerUnreachable lost) {
             election.onPeerUnreachable(lost.node());
+        } else if (input instanceof Input.PeerReachable found) {
+            election.onPeerReachable(found.node());
         } else if (input instanceof Input.Resign) {
             onResign();
         }
@@ -263,7 +264,7 @@ public final class RaftCore {
 
     private void tickLeader(LeaderState leadership, long nowMillis) {
         leadership.abortTransferIfExpired(nowMillis);
-        if (leadership.hasLostQuorum(nowMillis)) {
+        if (leadership.hasLostQuorum(nowMillis, state.unreachable())) {
             state.stepDown();
         } else if (quiescence.mayQuiesce(leadership)) {
             quiescence.quiesce(leadership);
@@ -433,7 +434,11 @@ public final class RaftCore {
         if (leadership == null) {
             return 0;
         }
-        return isQuiesced() ? awaitedPeers().size() : leadership.countOutOfSyncMembers(index, state.nowMillis());
+        return isQuiesced()
+                ? (int) leadership.peers().keySet().stream()
+                        .filter(this::isUnreachable)
+                        .count()
+                : leadership.countOutOfSyncMembers(index, state.nowMillis());
     }
 
     /**
@@ -481,16 +486,6 @@ public final class RaftCore {
     /** Returns whether this member is quiesced: it sends no heartbeats and runs no election timer. */
     public boolean isQuiesced() {
         return state.quiescence().isQuiesced();
-    }
-
-    /** Returns the peers whose failure the caller must report with {@link Input.PeerUnreachable}; empty while awake. */
-    public Set<NodeId> watchedPeers() {
-        return quiescence.watchedPeers();
-    }
-
-    /** Returns the peers whose return the caller must report with {@link Input.PeerReachable}; empty while awake. */
-    public Set<NodeId> awaitedPeers() {
-        return quiescence.awaitedPeers();
     }
 
     /** Returns whether the last report about this node was {@link Input.PeerUnreachable}. */

@@ -16,6 +16,8 @@ import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.Role;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +41,9 @@ final class RaftState {
     private final RaftLog log;
     private final ElectionTimer timer;
     private final Quiescence quiescence;
+
+    /** The nodes that the failure detector last reported as unreachable. */
+    private final Set<NodeId> unreachable = new TreeSet<>();
 
     private HardState hardState;
     private Role role = Role.FOLLOWER;
@@ -97,6 +102,10 @@ final class RaftState {
 
     Quiescence quiescence() {
         return quiescence;
+    }
+
+    Set<NodeId> unreachable() {
+        return unreachable;
     }
 
     HardState hardState() {

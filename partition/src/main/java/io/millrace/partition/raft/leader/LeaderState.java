@@ -478,7 +478,7 @@ public final class LeaderState {
      *
      * @return true if the test ran and no majority of voters has responded within the maximum silence time
      */
-    public boolean hasLostQuorum(long nowMillis) {
+    public boolean hasLostQuorum(long nowMillis, Set<NodeId> unreachable) {
         if (nowMillis < quorumCheckMillis) {
             return false;
         }
@@ -486,8 +486,9 @@ public final class LeaderState {
         TreeSet<NodeId> active = new TreeSet<>();
         active.add(self);
         peers.forEach((peer, progress) -> {
-            if (countsForQuorum(peer, progress)
-                    && nowMillis - progress.lastActiveMillis() <= settings.silenceMillisMax()) {
+            long limitMillis =
+                    unreachable.contains(peer) ? settings.electionTimeoutMillisMax() : settings.silenceMillisMax();
+            if (countsForQuorum(peer, progress) && nowMillis - progress.lastActiveMillis() <= limitMillis) {
                 active.add(peer);
             }
         });

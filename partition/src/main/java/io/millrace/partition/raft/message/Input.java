@@ -85,12 +85,12 @@ public sealed interface Input {
 
     /**
      * Reports that the failure detector considers a member's node unreachable, or that its process has ended. Its
-     * followers stop waiting for it, whether they are quiesced ({@link RaftCore#watchedPeers}) or not. A leader may
+     * followers stop waiting for it, whether they are quiesced or not. A leader may
      * quiesce without it as long as a majority remains.
      */
     record PeerUnreachable(NodeId node) implements Input {}
 
-    /** Reports that the failure detector considers a member's node reachable again. */
+    /** Reports that the failure detector considers a member's node reachable again, or by a new route. */
     record PeerReachable(NodeId node) implements Input {}
 
     /**

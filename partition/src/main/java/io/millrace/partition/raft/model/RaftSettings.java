@@ -35,10 +35,6 @@ public record RaftSettings(
         long leaderSilenceTimeoutMillis) {
     public static final long NEVER = Long.MAX_VALUE;
 
-    /**
-     * Longer than the failure detector needs, so that a group that was active when its leader died elects a new one
-     * through its own timeouts.
-     */
     private static final long QUIESCE_AFTER_MILLIS_DEFAULT = 5_000;
 
     public static final RaftSettings DEFAULT = new RaftSettings(100, 500, 1_000, 10, 1 << 20, 8 << 20, 64);

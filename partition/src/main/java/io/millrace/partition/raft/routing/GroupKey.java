@@ -5,4 +5,10 @@ package io.millrace.partition.raft.routing;
  *
  * @param topicId 0 for the metadata group
  */
-public record GroupKey(long topicId, int partition) {}
+public record GroupKey(long topicId, int partition) {
+    /** The address of actor messages, which belong to no group. */
+    public static final GroupKey ACTORS = new GroupKey(-1, 0);
+
+    /** The address at which frames arrive if their group has no running member. It is never sent. */
+    public static final GroupKey NOT_RUNNING = new GroupKey(-1, 1);
+}

@@ -1,6 +1,5 @@
 package io.millrace.partition.raft.routing;
 
-import akka.actor.typed.ActorRef;
 import io.millrace.partition.raft.message.Message;
 
 /**
@@ -26,11 +25,6 @@ public interface ReplicaMessage {
         INSTANCE
     }
 
-    /**
-     * A Raft message from a member of the same group on another broker.
-     *
-     * @param clusterId the sender's cluster id; messages from another cluster are ignored
-     * @param sender the destination for responses, so that only the first message goes through sharding
-     */
-    record PeerMessage(String clusterId, ActorRef<PeerMessage> sender, Message message) implements ReplicaMessage {}
+    /** A Raft message. It passes through sharding only while the receiving member is not running yet. */
+    record PeerMessage(Message message) implements ReplicaMessage {}
 }

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,7 +51,7 @@ final class LogSender {
     private final RaftCore core;
     private final CachedLog log;
     private final SnapshotSender snapshots;
-    private final PeerMessenger peers;
+    private final Consumer<Message> peers;
     private final CatchUpThrottle throttle;
 
     LogSender(
@@ -61,7 +62,7 @@ final class LogSender {
             RaftCore core,
             CachedLog log,
             SnapshotSender snapshots,
-            PeerMessenger peers) {
+            Consumer<Message> peers) {
         this.actor = actor;
         this.group = group;
         this.context = context;
@@ -159,7 +160,7 @@ final class LogSender {
         if (snapshot != null && shouldSend) {
             Message.InstallSnapshot message = core.installSnapshot(request, snapshot);
             sizeBytes = message.chunk().sizeBytes();
-            peers.send(message);
+            peers.accept(message);
         }
         throttle.onSent(request.to(), sizeBytes);
         reportCorruption(read.failure());
@@ -177,7 +178,7 @@ final class LogSender {
             throttle.onSent(request.to(), 0);
             return new Input.Sent(request.to(), request.term(), request.firstIndex(), request.firstIndex() - 1, 0);
         }
-        peers.send(core.appendRequest(request, entries));
+        peers.accept(core.appendRequest(request, entries));
         int sizeBytes = 0;
         for (Entry entry : entries) {
             sizeBytes += entry.payload().sizeBytes();

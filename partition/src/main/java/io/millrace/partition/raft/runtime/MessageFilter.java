@@ -7,9 +7,7 @@ import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.message.MessageValidator;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.transport.InboundFrame;
-import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.util.Optional;
 
 /**
@@ -39,11 +37,7 @@ final class MessageFilter {
     /** Returns the message in a frame. If it is invalid, closes the connection and returns empty. */
     Optional<Message> decode(InboundFrame frame) {
         try {
-            Message message = RaftMessageCodec.readWithoutCopy(frame.bytes());
-            if (!message.from().equals(new NodeId(frame.brokerId()))) {
-                throw new IllegalArgumentException("the sender is broker " + message.from()
-                        + ", but the connection belongs to broker " + frame.brokerId());
-            }
+            Message message = frame.toRaftMessage();
             validate(message);
             return Optional.of(message);
         } catch (IllegalArgumentException e) {
@@ -52,7 +46,7 @@ final class MessageFilter {
         }
     }
 
-    /** Returns whether a message that arrived through Artery is valid. */
+    /** Returns whether a message that arrived through sharding is valid. */
     boolean isValid(Message message) {
         try {
             validate(message);

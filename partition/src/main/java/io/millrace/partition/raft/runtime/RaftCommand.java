@@ -92,11 +92,8 @@ public sealed interface RaftCommand {
      */
     record ReadIndex(long readId) implements RaftCommand {}
 
-    /** Notifies a member registered with {@link BrokerReachabilityWatcher} that a broker is unreachable. */
-    record BrokerUnreachable(int brokerId) implements RaftCommand {}
-
-    /** Notifies a registered member that a broker is reachable again. */
-    record BrokerReachable(int brokerId) implements RaftCommand {}
+    /** Reports that a broker is no longer alive, or that it has a new route. */
+    record ReachabilityChanged(int brokerId, boolean reachable) implements RaftCommand {}
 
     /** Deletes the log and stops the actor, because the group was removed permanently. */
     enum Delete implements RaftCommand {

@@ -23,7 +23,6 @@ import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.model.TermHistory;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
 import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.partition.raft.transport.ArterySendWindows;
 import io.millrace.partition.raft.transport.FrameReceiver;
 import io.millrace.partition.raft.transport.InboundFrame;
 import java.time.Duration;
@@ -32,10 +31,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 
@@ -45,14 +42,10 @@ import org.slf4j.event.Level;
  */
 final class RaftMember {
 
-    private record FromPeer(PeerMessage message) implements RaftCommand.Internal {}
-
     private record FromConnection(InboundFrame frame) implements RaftCommand.Internal {}
 
     private record SnapshotBuilt(@Nullable Snapshot snapshot, @Nullable Throwable failure)
             implements RaftCommand.Internal {}
-
-    private record PeerDisconnected(String address) implements RaftCommand.Internal {}
 
     private enum Deadline implements RaftCommand.Internal {
         REACHED
@@ -67,7 +60,6 @@ final class RaftMember {
     private final ActorRef<LogWriter.Command> writer;
     private final RaftCore core;
     private final CachedLog log;
-    private final PeerMessenger peers;
     private final MessageFilter filter;
     private final FrameReceiver receiver;
     private final ElectionPermit electionPermit;
@@ -101,8 +93,6 @@ final class RaftMember {
     private boolean isLeaving;
 
     private long scheduledMillis = Long.MAX_VALUE;
-    private Set<NodeId> watchedReachable = Set.of();
-    private Set<NodeId> watchedUnreachable = Set.of();
 
     /** @param state the state recovered from the journal */
     RaftMember(
@@ -145,11 +135,7 @@ final class RaftMember {
                 new Random(),
                 context.monotonicMillis().getAsLong());
         ActorRef<RaftCommand> self = actor.getSelf();
-        this.peers = new PeerMessenger(
-                group.id(),
-                context,
-                ArterySendWindows.get(actor.getSystem()),
-                actor.messageAdapter(PeerMessage.class, FromPeer::new));
+
         this.filter = new MessageFilter(group, context, core);
         this.receiver = new FrameReceiver() {
             @Override
@@ -158,8 +144,8 @@ final class RaftMember {
             }
 
             @Override
-            public void onDisconnected(String address) {
-                self.tell(new PeerDisconnected(address));
+            public void onReachabilityChanged(int brokerId, boolean reachable) {
+                self.tell(new RaftCommand.ReachabilityChanged(brokerId, reachable));
             }
         };
         context.connections().register(group.id().groupKey(), receiver);
@@ -171,7 +157,7 @@ final class RaftMember {
                 opened,
                 actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER)),
                 () -> ThreadLocalRandom.current().nextLong());
-        this.sender = new LogSender(actor, timers, group, context, core, log, snapshots, peers);
+        this.sender = new LogSender(actor, timers, group, context, core, log, snapshots, this::send);
         context.openLogs()
                 .register(group.id(), opened, problem -> self.tell(new RaftCommand.ReportCorruption(problem)));
         owner.tell(new RaftEvent.Started(log, opened.lastPosition().index(), opened.nextOffset(), found.start()));
@@ -188,13 +174,13 @@ final class RaftMember {
      * it as their leader.
      */
     void resign() {
-        core.step(nowMillis(), new Input.Resign()).messages().forEach(peers::send);
+        core.step(nowMillis(), new Input.Resign()).messages().forEach(this::send);
     }
 
     void stop() {
         context.connections().unregister(group.id().groupKey(), receiver);
         electionPermit.release();
-        context.reachabilityWatcher().watch(actor.getSelf(), Set.of(), Set.of());
+
         reportQuiesced(false);
         log.release();
         snapshots.close();
@@ -206,14 +192,9 @@ final class RaftMember {
      * @return the state to persist and the actions to run afterwards
      */
     Effect<PersistedHardState, PersistedHardState> on(RaftCommand command) {
-        if (command instanceof FromPeer fromPeer) {
-            return onPeerMessage(fromPeer.message());
-        } else if (command instanceof FromConnection fromConnection) {
+        if (command instanceof FromConnection fromConnection) {
             return onFrame(fromConnection.frame());
-        } else if (command instanceof PeerDisconnected disconnected) {
-            return stepIf(core.leader()
-                    .filter(leader -> !core.isQuiesced() && peers.isAt(disconnected.address(), leader))
-                    .map(Input.PeerUnreachable::new));
+
         } else if (command instanceof RaftCommand.Deliver deliver) {
             return onPeerMessage(deliver.message());
         } else if (command instanceof RaftActor.FromLog fromLog) {
@@ -260,10 +241,8 @@ final class RaftMember {
             return stepIf(electionPermit.onGranted(nowMillis()));
         } else if (command instanceof RaftCommand.ReadIndex read) {
             return step(new Input.ReadIndex(read.readId()));
-        } else if (command instanceof RaftCommand.BrokerUnreachable lost) {
-            return onReachabilityChange(new Input.PeerUnreachable(new NodeId(lost.brokerId())));
-        } else if (command instanceof RaftCommand.BrokerReachable found) {
-            return onReachabilityChange(new Input.PeerReachable(new NodeId(found.brokerId())));
+        } else if (command instanceof RaftCommand.ReachabilityChanged changed) {
+            return onReachabilityChanged(new NodeId(changed.brokerId()), changed.reachable());
         } else if (command instanceof RaftCommand.GetStatus get) {
             get.replyTo().tell(core.status());
             return none();
@@ -272,20 +251,15 @@ final class RaftMember {
     }
 
     /** Handles a notification from the failure detector. */
-    private Effect<PersistedHardState, PersistedHardState> onReachabilityChange(Input reachability) {
-        Effect<PersistedHardState, PersistedHardState> effect = step(reachability);
+    private Effect<PersistedHardState, PersistedHardState> onReachabilityChanged(NodeId node, boolean reachable) {
+        Effect<PersistedHardState, PersistedHardState> effect =
+                step(reachable ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
         reportInSync();
         return effect;
     }
 
-    /**
-     * Updates a leader's view of which members are reachable, so that the group can quiesce without the unreachable
-     * ones.
-     */
+    /** Covers the brokers that were already unreachable when this member started. */
     private void refreshReachability() {
-        if (!core.isLeaderIn(core.term())) {
-            return;
-        }
         for (NodeId member : core.membership().members().keySet()) {
             boolean isReachable = member.equals(core.self()) || context.peers().isReachable(member.value());
             if (isReachable == core.isUnreachable(member)) {
@@ -301,14 +275,12 @@ final class RaftMember {
 
     private Effect<PersistedHardState, PersistedHardState> onFrame(InboundFrame frame) {
         frame.release();
-        Optional<Message> message = filter.decode(frame);
-        message.ifPresent(valid -> peers.recordContact(frame.peer(), valid.from()));
-        return message.map(this::onMessage).orElseGet(this::none);
+        return filter.decode(frame).map(this::onMessage).orElseGet(this::none);
     }
 
     private Effect<PersistedHardState, PersistedHardState> onPeerMessage(PeerMessage received) {
         Message message = received.message();
-        return filter.isValid(message) && peers.recordContact(received) ? onMessage(message) : none();
+        return filter.isValid(message) ? onMessage(message) : none();
     }
 
     private Effect<PersistedHardState, PersistedHardState> onMessage(Message message) {
@@ -528,7 +500,7 @@ final class RaftMember {
             Output out = pendingOutputs.removeFirst();
             updateCachedLog(out);
             notifyOwner(out);
-            out.messages().forEach(peers::send);
+            out.messages().forEach(this::send);
             for (Output.Replicate request : out.replicate()) {
                 sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
             }
@@ -545,7 +517,7 @@ final class RaftMember {
             quarantineLog();
             return;
         }
-        watch(core.watchedPeers(), core.awaitedPeers());
+
         reportQuiesced(core.isQuiesced() && !corrupted);
         boolean wasTransferring = transferring;
         transferring = core.isTransferring();
@@ -596,16 +568,8 @@ final class RaftMember {
         }
     }
 
-    private void watch(Set<NodeId> present, Set<NodeId> absent) {
-        if (!present.equals(watchedReachable) || !absent.equals(watchedUnreachable)) {
-            watchedReachable = present;
-            watchedUnreachable = absent;
-            context.reachabilityWatcher().watch(actor.getSelf(), brokers(present), brokers(absent));
-        }
-    }
-
-    private static Set<Integer> brokers(Set<NodeId> nodes) {
-        return nodes.stream().map(NodeId::value).collect(Collectors.toUnmodifiableSet());
+    private void send(Message message) {
+        context.peers().send(group.id().on(message.to().value()), new PeerMessage(message));
     }
 
     private void updateCachedLog(Output out) {

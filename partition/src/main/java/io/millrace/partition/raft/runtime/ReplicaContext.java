@@ -11,7 +11,6 @@ import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.transport.PeerTransport;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 
 /**
  * The resources shared by all replicas of a broker.
@@ -23,9 +22,8 @@ import java.util.function.Supplier;
  * @param electionLimiter limits concurrent elections
  * @param throttle limits what leaders send to catching-up members
  * @param metrics receives the measurements of all replicas
- * @param connections carry Raft messages; {@code peers} is the fallback when there is no connection
- * @param reachabilityWatcher wakes the replicas of quiesced groups
- * @param clusterId this broker's cluster id; an empty string until it is known
+ * @param peers sends Raft messages
+ * @param connections deliver Raft messages and changes of reachability
  * @param monotonicMillis a monotonic clock that keeps running while the process is paused
  * @param wallClockMillis epoch milliseconds; used for timestamps that leaders write to the log, and for the term limit
  */
@@ -38,11 +36,9 @@ public record ReplicaContext(
         CacheBudget caches,
         PeerRouter peers,
         PeerTransport connections,
-        BrokerReachabilityWatcher reachabilityWatcher,
         ElectionLimiter electionLimiter,
         ReassignmentThrottle throttle,
         ReplicaMetrics metrics,
-        Supplier<String> clusterId,
         LongSupplier monotonicMillis,
         LongSupplier wallClockMillis) {
     /** The configuration path of the dispatcher for blocking log I/O. */
@@ -61,11 +57,9 @@ public record ReplicaContext(
                 caches,
                 peers,
                 connections,
-                reachabilityWatcher,
                 electionLimiter,
                 throttle,
                 metrics,
-                clusterId,
                 monotonicMillis,
                 wallClockMillis);
     }

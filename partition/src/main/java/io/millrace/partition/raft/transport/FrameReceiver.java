@@ -9,8 +9,8 @@ public interface FrameReceiver {
     void onFrame(InboundFrame frame);
 
     /**
-     * Called when a peer closes the connection it was sending on, usually because its process exited. A killed process
-     * is therefore detected immediately. A crashed host or a paused process closes nothing.
+     * Reports that a broker is no longer alive, or that it has a new route. A restart is reported as both, in that
+     * order. Earlier frames to and from the broker may be lost in either case.
      */
-    void onDisconnected(String peer);
+    default void onReachabilityChanged(int brokerId, boolean reachable) {}
 }

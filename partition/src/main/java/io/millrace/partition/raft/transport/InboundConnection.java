@@ -4,6 +4,7 @@ import io.millrace.partition.net.FrameRejectedException;
 import io.millrace.partition.raft.routing.GroupKey;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.codec.DecoderException;
@@ -11,7 +12,7 @@ import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
-import java.util.OptionalInt;
+import java.time.Duration;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
@@ -20,43 +21,43 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     /** Callbacks from the connection to its owner. */
     interface Listener {
         /**
-         * Returns the broker id of the sender, or empty to reject the connection.
+         * Returns whether to accept the connection.
          *
          * @throws IllegalArgumentException if the sender has another broker's certificate
          */
-        OptionalInt onHandshake(InboundConnection connection, Handshake handshake);
+        boolean onHandshake(InboundConnection connection, Handshake handshake);
 
-        /** Called for each frame that is dropped because too many bytes wait for the local members. */
-        void onFrameDropped();
+        void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message);
 
-        /** @param closedByPeer whether the other side closed or reset the connection */
-        void onClosed(InboundConnection connection, boolean closedByPeer);
+        void onClosed(InboundConnection connection);
     }
 
     /** The frame size limit until the handshake is complete. */
     static final int HANDSHAKE_BYTES_MAX = 4_096;
 
-    private static final int GROUP_KEY_BYTES = Long.BYTES + Integer.BYTES;
-
     private final Channel channel;
     private final SocketAddress remote;
-    private final ReceiverRegistry receivers;
+    private final PeerMonitor monitor;
+    private final long heartbeatNanos;
     private final PeerRejections rejections;
     private final Listener listener;
-    private @Nullable String peer;
-    private int brokerId;
+    private @Nullable PeerId peer;
+    private long lastResponseNanos;
     private volatile boolean closedLocally;
 
-    InboundConnection(Channel channel, ReceiverRegistry receivers, PeerRejections rejections, Listener listener) {
+    /** @param tick the shortest interval between responses to incoming bytes */
+    InboundConnection(
+            Channel channel, PeerMonitor monitor, Duration tick, PeerRejections rejections, Listener listener) {
         this.channel = channel;
         this.remote = channel.remoteAddress();
-        this.receivers = receivers;
+        this.monitor = monitor;
+        this.heartbeatNanos = tick.toNanos();
         this.rejections = rejections;
         this.listener = listener;
     }
 
-    /** Returns the Akka address of the sender, or null until the handshake is accepted. */
-    @Nullable String peer() {
+    /** Returns the sender, or null until the handshake is accepted. */
+    @Nullable PeerId peer() {
         return peer;
     }
 
@@ -79,48 +80,62 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) {
         ByteBuffer frame = (ByteBuffer) message;
-        String sender = peer;
-        if (sender == null) {
+        PeerId sender = peer;
+        if (closedLocally) {
+            return;
+        } else if (sender == null) {
             onHandshake(Handshake.parse(frame));
-        } else if (!frame.hasRemaining()) {
-            acknowledge();
-        } else if (frame.remaining() < GROUP_KEY_BYTES) {
-            reject("Frame of " + frame.remaining() + " bytes is too short to name a partition");
-        } else {
-            deliver(sender, new GroupKey(frame.getLong(), frame.getInt()), frame.slice());
+        } else if (frame.hasRemaining()) {
+            FrameHeader header = FrameHeader.read(frame);
+            if (header.relays() == 0 && header.from() != sender.brokerId()) {
+                reject("The sender is broker " + header.from() + ", but the connection belongs to broker "
+                        + sender.brokerId());
+            } else {
+                listener.onFrame(this, header, frame.slice());
+            }
         }
     }
 
     private void onHandshake(Handshake handshake) {
-        OptionalInt accepted = listener.onHandshake(this, handshake);
-        if (accepted.isEmpty()) {
+        if (listener.onHandshake(this, handshake)) {
+            peer = handshake.from();
+            respond(handshake.from());
+        } else {
             rejections.onUnknownPeer(remote, handshake);
             close();
-            return;
-        }
-        peer = handshake.from();
-        brokerId = accepted.getAsInt();
-        acknowledge();
-    }
-
-    private void deliver(String sender, GroupKey group, ByteBuffer bytes) {
-        ReceiverRegistry.Registration member = receivers.find(group);
-        if (member == null) {
-            return; // The sender gets no response, and then starts the member through Akka.
-        }
-        if (member.tryAcquire(bytes.capacity())) {
-            member.receiver.onFrame(new QueuedFrame(sender, brokerId, bytes, member, this));
-        } else {
-            listener.onFrameDropped();
         }
     }
 
-    /** A broker has at most one ping in flight, so only a sender that never reads can fill the socket buffer. */
-    private void acknowledge() {
+    /** Returns a handler for the front of the frame decoder, because part of a large frame also proves liveness. */
+    ChannelHandler newActivityHandler() {
+        return new ChannelInboundHandlerAdapter() {
+            @Override
+            public void channelRead(ChannelHandlerContext ctx, Object bytes) {
+                if (peer != null && !closedLocally && System.nanoTime() - lastResponseNanos >= heartbeatNanos) {
+                    respond(peer);
+                }
+                ctx.fireChannelRead(bytes);
+            }
+        };
+    }
+
+    private void respond(PeerId sender) {
+        lastResponseNanos = System.nanoTime();
+        write(monitor.onInbound(sender));
+    }
+
+    /** Sends an extra heartbeat after a change. A heartbeat confirms the connection, so a silent one gets none. */
+    void pushHeartbeat() {
+        if (peer != null && System.nanoTime() - lastResponseNanos < 3 * heartbeatNanos) {
+            write(monitor.heartbeatFor(peer.brokerId()));
+        }
+    }
+
+    private void write(Heartbeat heartbeat) {
         if (channel.isWritable()) {
-            var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(new byte[1]), channel.voidPromise());
+            var unused = channel.writeAndFlush(Unpooled.wrappedBuffer(heartbeat.toFrame()), channel.voidPromise());
         } else {
-            reject("The peer sends pings but does not read the responses");
+            reject("The peer does not read its heartbeats");
         }
     }
 
@@ -138,7 +153,7 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-        listener.onClosed(this, !closedLocally);
+        listener.onClosed(this);
     }
 
     void reject(String problem) {
@@ -156,13 +171,19 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
-    private record QueuedFrame(
-            String peer,
-            int brokerId,
-            ByteBuffer bytes,
-            ReceiverRegistry.Registration member,
-            InboundConnection connection)
+    record QueuedFrame(
+            FrameHeader header, ByteBuffer bytes, ReceiverRegistry.Registration member, InboundConnection connection)
             implements InboundFrame {
+        @Override
+        public GroupKey group() {
+            return header.group();
+        }
+
+        @Override
+        public int brokerId() {
+            return header.from();
+        }
+
         @Override
         public void release() {
             member.release(bytes.capacity());
@@ -170,8 +191,11 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
 
         @Override
         public void reject(String problem) {
-            connection.rejections.onInvalidMessage(peer + " at " + connection.remote, problem);
-            connection.close();
+            connection.rejections.onInvalidMessage(
+                    "broker " + header.from() + " through " + connection.remote, problem);
+            if (header.relays() == 0) {
+                connection.close();
+            }
         }
     }
 }

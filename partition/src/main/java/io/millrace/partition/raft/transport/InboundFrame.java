@@ -1,13 +1,14 @@
 package io.millrace.partition.raft.transport;
 
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.routing.GroupKey;
 import java.nio.ByteBuffer;
 
 /** A frame from another broker. It counts as queued for its receiver until it is released. Thread-safe. */
 public interface InboundFrame {
-    /** Returns the Akka address of the broker that the connection belongs to. */
-    String peer();
+    GroupKey group();
 
-    /** Returns the id of that broker, according to the cluster membership. */
+    /** Returns the id of the broker that created the frame. */
     int brokerId();
 
     /** Returns a heap buffer that the receiver may keep. */
@@ -16,6 +17,20 @@ public interface InboundFrame {
     /** Reports that the frame has left the receiver's queue. Must be called at most once. */
     void release();
 
-    /** Closes the connection because the frame is invalid, and counts and logs the problem. */
+    /** Counts and logs an invalid frame, and closes the connection unless the frame was relayed. */
     void reject(String problem);
+
+    /**
+     * Decodes the frame, without copying its entries.
+     *
+     * @throws IllegalArgumentException if it is not a Raft message from the broker that created the frame
+     */
+    default Message toRaftMessage() {
+        Message message = RaftMessageCodec.readWithoutCopy(bytes());
+        if (message.from().value() != brokerId()) {
+            throw new IllegalArgumentException(
+                    "the sender is broker " + message.from() + ", but the connection belongs to broker " + brokerId());
+        }
+        return message;
+    }
 }

@@ -2,6 +2,7 @@ package io.millrace.partition.raft.transport;
 
 import io.millrace.partition.raft.model.Payload;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 
 /**
  * The encoding of byte sequences in messages between brokers: a 32-bit length, then the bytes. The readers throw
@@ -12,6 +13,14 @@ public final class LengthPrefixed {
 
     public static void putPayload(ByteBuffer to, Payload payload) {
         to.putInt(payload.sizeBytes()).put(payload.array(), payload.arrayOffset(), payload.sizeBytes());
+    }
+
+    public static void putString(ByteBuffer to, String text) {
+        putPayload(to, Payload.wrap(text.getBytes(StandardCharsets.UTF_8)));
+    }
+
+    public static String getString(ByteBuffer from) {
+        return new String(getBytes(from), StandardCharsets.UTF_8);
     }
 
     public static Payload getPayload(ByteBuffer from) {

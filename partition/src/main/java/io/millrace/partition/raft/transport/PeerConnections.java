@@ -3,6 +3,7 @@ package io.millrace.partition.raft.transport;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.GroupKey;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
@@ -15,21 +16,22 @@ import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
@@ -37,45 +39,51 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connections between this broker and all other brokers, and the event loops that serve them. Sending never waits
- * for a missing or broken connection. The caller falls back to Akka instead.
+ * The connections between this broker and all other brokers, and the event loops that serve them. They do not depend on
+ * Akka. Frames follow the routes of {@link PeerLiveness}, and sending never blocks. Thread-safe.
  */
 public final class PeerConnections implements PeerTransport, Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerConnections.class);
 
-    /** Delay before a failing connection is logged. A starting broker needs some time to learn its cluster id. */
-    private static final long WARN_AFTER_MILLIS = 60_000;
+    /** A broker is forgotten if it has been neither alive nor added again for this long. */
+    private static final long FORGET_AFTER_MILLIS = 600_000;
+
+    private static final int TICKS_PER_TIMEOUT = 20;
+    private static final int TICKS_PER_PING = 2;
+    private static final long RETRY_MILLIS = 500;
+
+    /** How long a silent connection stays open after the timeout. A new one avoids TCP's long retransmission delays. */
+    private static final long RECONNECT_AFTER_MILLIS = 3_000;
 
     private static final int OUTBOUND_HANDSHAKES_MAX = 1_024;
-
-    private static final long NOT_FAILING = Long.MAX_VALUE;
-    private static final long WARNED = Long.MAX_VALUE - 1;
-
-    /** Like Akka's failure detector, these timeouts tolerate a peer that is busy for a few seconds. */
-    private static final Timing DEFAULT_TIMING = new Timing(500, 1_000, 5_000);
 
     /**
      * Configuration of the peer connections.
      *
      * @param listen the address to listen on; port 0 picks a free port
      * @param outboundHost the local host for outbound connections; empty to let the operating system choose
-     * @param self the Akka address of this broker
+     * @param timeout the silence after which a broker is no longer alive
      * @param clusterId returns an empty string until the id is known; no connections are made until then
      * @param tls empty for plaintext connections without authentication
      */
     public record Settings(
             InetSocketAddress listen,
             Optional<String> outboundHost,
-            String self,
+            PeerId self,
+            Duration timeout,
             Supplier<String> clusterId,
             Limits limits,
-            Optional<PeerTls> tls) {}
+            Optional<PeerTls> tls) {
+        Duration tick() {
+            return timeout.dividedBy(TICKS_PER_TIMEOUT);
+        }
+    }
 
     /**
      * Limits on memory and connections.
      *
      * @param frameBytesMax the largest frame accepted
-     * @param queueBytesMax the send queue limit per peer; further frames are dropped
+     * @param queueBytesMax the limit for each lane of a {@link SendQueue}; further frames are dropped
      * @param receiveBytesMax the limit for partly received frames, and separately for frames that wait for a member
      * @param receiveTimeout the time to complete a handshake or a partly received frame
      * @param handshakesMax the limit for inbound connections that have not completed the handshake
@@ -87,33 +95,28 @@ public final class PeerConnections implements PeerTransport, Closeable {
         }
     }
 
-    /**
-     * Intervals and timeouts.
-     *
-     * @param tickMillis the interval between checks of all connections
-     * @param retryMillis the interval between connection attempts
-     * @param timeoutMillis how long to wait for an unresponsive peer
-     */
-    record Timing(long tickMillis, long retryMillis, long timeoutMillis) {}
-
-    /**
-     * An incarnation of another broker. All mutable fields except {@code connection} are confined to the outbound loop.
-     */
+    /** A broker to connect to. The fields that are not volatile are confined to the outbound loop. */
     private static final class Peer {
-        final int brokerId;
         final InetSocketAddress address;
         volatile @Nullable OutboundConnection connection;
+        volatile long knownMillis;
         long nextAttemptMillis;
-        long failingSinceMillis = NOT_FAILING;
+        boolean resolving;
 
-        Peer(int brokerId, InetSocketAddress address) {
-            this.brokerId = brokerId;
+        Peer(InetSocketAddress address) {
             this.address = address;
+        }
+
+        void disconnect() {
+            OutboundConnection open = connection;
+            if (open != null) {
+                open.close();
+            }
         }
     }
 
     private final Settings settings;
-    private final Timing timing;
+
     private final EventLoopGroup loops;
     private final EventLoop inboundLoop;
     private final EventLoop outboundLoop;
@@ -121,13 +124,20 @@ public final class PeerConnections implements PeerTransport, Closeable {
     /** Separate from the inbound ones, so that a flood of connections does not delay this broker's own. */
     private final ExecutorService outboundHandshakes;
 
-    private final Map<String, Peer> peers = new ConcurrentHashMap<>();
+    private final Map<Integer, Peer> peers = new ConcurrentHashMap<>();
     private final LongAdder framesDropped = new LongAdder();
     private final PeerRejections rejections = new PeerRejections();
     private final ReceiveMemoryPool receiveMemory;
     private final ReceiverRegistry receivers;
     private final PeerListener listener;
+    private final PeerMonitor monitor;
     private final int port;
+
+    /** Runs at most one lookup for each peer, so a name that resolves slowly delays no other peer. */
+    private final ExecutorService resolver =
+            Executors.newCachedThreadPool(new DefaultThreadFactory("replication-dns", true));
+
+    private long ticks;
 
     /**
      * Binds the listener and starts the event loops.
@@ -135,16 +145,12 @@ public final class PeerConnections implements PeerTransport, Closeable {
      * @throws IOException if the address cannot be bound
      */
     public static PeerConnections open(Settings settings) throws IOException {
-        return open(settings, DEFAULT_TIMING);
+        return new PeerConnections(settings);
     }
 
-    static PeerConnections open(Settings settings, Timing timing) throws IOException {
-        return new PeerConnections(settings, timing);
-    }
-
-    private PeerConnections(Settings settings, Timing timing) throws IOException {
+    private PeerConnections(Settings settings) throws IOException {
         this.settings = settings;
-        this.timing = timing;
+
         // With few cores, a second thread adds context switches but no parallelism.
         this.loops = EventLoops.create("replication", Runtime.getRuntime().availableProcessors() > 2 ? 2 : 1);
         this.inboundLoop = loops.next();
@@ -154,18 +160,14 @@ public final class PeerConnections implements PeerTransport, Closeable {
         this.outboundHandshakes = PeerTlsHandler.newHandshakeExecutor("replication-tls-out", OUTBOUND_HANDSHAKES_MAX);
         this.receiveMemory = new ReceiveMemoryPool(settings.limits().receiveBytesMax());
         this.receivers = new ReceiverRegistry(settings.limits().receiveBytesMax());
-        this.listener = new PeerListener(
-                settings,
-                this::brokerIdOf,
-                receiveMemory,
-                receivers,
-                rejections,
-                inboundHandshakes,
-                framesDropped::increment);
+        this.monitor = new PeerMonitor(settings, outboundLoop, receivers);
+        this.listener =
+                new PeerListener(settings, new Inbound(), receiveMemory, monitor, rejections, inboundHandshakes);
+        monitor.subscribe(routes -> EventLoops.submit(inboundLoop, listener::pushHeartbeats));
         ChannelFuture bound = new ServerBootstrap()
                 .group(inboundLoop)
                 .channel(NioServerSocketChannel.class)
-                .handler(new AcceptErrorHandler(timing.retryMillis()))
+                .handler(new AcceptErrorHandler(RETRY_MILLIS))
                 .childHandler(listener)
                 .bind(settings.listen())
                 .awaitUninterruptibly();
@@ -175,7 +177,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         }
         this.port = ((InetSocketAddress) bound.channel().localAddress()).getPort();
         var unused = outboundLoop.scheduleWithFixedDelay(
-                this::checkConnections, timing.tickMillis(), timing.tickMillis(), TimeUnit.MILLISECONDS);
+                this::checkConnections, 0, settings.tick().toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Returns the port that peers connect to. */
@@ -183,50 +185,53 @@ public final class PeerConnections implements PeerTransport, Closeable {
         return port;
     }
 
+    public PeerId self() {
+        return settings.self();
+    }
+
+    /** Returns the routes to all other live brokers, by broker id. */
+    public Map<Integer, PeerRoute> routes() {
+        return monitor.routes();
+    }
+
+    /** Calls the subscriber with the current routes and after each change. It runs on an event loop and must not block. */
+    public void subscribe(Consumer<Map<Integer, PeerRoute>> subscriber) {
+        monitor.subscribe(subscriber);
+    }
+
+    /** Sets the {@link PeerRoute#state} that the other brokers see for this one. It may have up to 512 bytes. */
+    public void announce(Payload state) {
+        monitor.setState(state);
+        EventLoops.submit(inboundLoop, listener::pushHeartbeats);
+    }
+
     /**
-     * Adds a member of the cluster. Its inbound connections are accepted from now on. The outbound connection is opened
-     * in the background and reopened whenever it breaks.
+     * Connects to a broker in the background, and reconnects whenever necessary. That broker connects back, and both learn
+     * of the other's peers.
+     *
+     * @return false if the broker id is alive at another address, which keeps a duplicate out of all Raft groups, or if
+     *     there are too many peers
      */
-    public void addPeer(String peer, int brokerId, InetSocketAddress address) {
-        Peer known = peers.get(peer);
-        if (known == null || known.brokerId != brokerId || !known.address.equals(address)) {
-            removePeer(peer);
-            peers.put(peer, new Peer(brokerId, address));
+    public synchronized boolean addPeer(PeerId id) {
+        PeerRoute live = routes().get(id.brokerId());
+        Peer known = peers.get(id.brokerId());
+        if (id.brokerId() == self().brokerId()
+                || (live != null && !live.peer().address().equals(id.address()))
+                || (known == null && peers.size() >= PeerLiveness.PEERS_MAX)) {
+            return false;
         }
-    }
-
-    /** Removes a peer that has left permanently, and closes its connections. */
-    public void removePeer(String peer) {
-        Peer removed = peers.remove(peer);
-        if (removed != null) {
-            EventLoops.submit(inboundLoop, () -> listener.onPeerRemoved(peer));
-            OutboundConnection connection = removed.connection;
-            if (connection != null) {
-                connection.close();
-            }
+        Peer peer = known != null && known.address.equals(id.address()) ? known : new Peer(id.address());
+        peer.knownMillis = monitor.nowMillis();
+        peers.put(id.brokerId(), peer);
+        if (known != null && !known.equals(peer)) {
+            known.disconnect();
         }
+        return true;
     }
 
-    private OptionalInt brokerIdOf(String peer) {
-        Peer known = peers.get(peer);
-        return known == null ? OptionalInt.empty() : OptionalInt.of(known.brokerId);
-    }
-
-    /** Returns the number of established outbound connections. */
+    /** Returns the number of brokers to which this one has a working link. */
     public int count() {
-        int count = 0;
-        for (Peer peer : peers.values()) {
-            OutboundConnection connection = peer.connection;
-            count += connection != null && connection.isEstablished() ? 1 : 0;
-        }
-        return count;
-    }
-
-    /** Returns whether the connection to a peer is established. It closes as soon as the peer's process exits. */
-    public boolean isConnected(String peer) {
-        Peer known = peers.get(peer);
-        OutboundConnection connection = known == null ? null : known.connection;
-        return connection != null && connection.isEstablished();
+        return (int) routes().values().stream().filter(PeerRoute::isDirect).count();
     }
 
     /** Returns the number of frames dropped since startup because a send or receive queue was full. */
@@ -254,22 +259,39 @@ public final class PeerConnections implements PeerTransport, Closeable {
         receivers.unregister(group, member);
     }
 
-    @Override
-    public boolean send(String peer, GroupKey group, Supplier<List<ByteBuffer>> message) {
-        Peer known = peers.get(peer);
-        OutboundConnection connection = known == null ? null : known.connection;
-        return connection != null && connection.isEstablished() && connection.send(framed(group, message.get()));
+    /**
+     * Sends a message. Delivery is not guaranteed. A group's frames arrive in order within one {@link PeerRoute#epoch}.
+     *
+     * @param message heap buffers, which are read later and must not be modified
+     * @return false if the message was dropped, because the broker is not alive or the queue is full
+     */
+    public boolean send(int brokerId, GroupKey group, List<ByteBuffer> message) {
+        return send(routes().get(brokerId), new FrameHeader(self().brokerId(), brokerId, 0, group), message);
     }
 
-    private static List<ByteBuffer> framed(GroupKey group, List<ByteBuffer> message) {
-        ByteBuffer head = ByteBuffer.allocate(Long.BYTES + Integer.BYTES)
-                .putLong(group.topicId())
-                .putInt(group.partition())
-                .flip();
-        List<ByteBuffer> parts = new ArrayList<>(1 + message.size());
-        parts.add(head);
-        parts.addAll(message);
-        return parts;
+    boolean send(@Nullable PeerRoute route, FrameHeader header, List<ByteBuffer> message) {
+        OutboundConnection connection = connectionOf(route);
+        if (connection == null) {
+            return false;
+        }
+        if (connection.queuedBytes(header.group()) > settings.limits().queueBytesMax()) {
+            framesDropped.increment();
+            return false;
+        }
+        connection.send(header.group(), header.prependTo(message));
+        return true;
+    }
+
+    /** Returns the bytes that wait in a group's lane on the route to a broker. */
+    long queuedBytes(int brokerId, GroupKey group) {
+        OutboundConnection connection = connectionOf(routes().get(brokerId));
+        return connection == null ? 0 : connection.queuedBytes(group);
+    }
+
+    private @Nullable OutboundConnection connectionOf(@Nullable PeerRoute route) {
+        Peer next = route == null ? null : peers.get(route.via());
+        OutboundConnection connection = next == null ? null : next.connection;
+        return connection != null && connection.isEstablished() ? connection : null;
     }
 
     @Override
@@ -277,62 +299,100 @@ public final class PeerConnections implements PeerTransport, Closeable {
         EventLoops.shutDown(loops);
         inboundHandshakes.shutdownNow();
         outboundHandshakes.shutdownNow();
+        resolver.shutdownNow();
+    }
+
+    // Inbound loop
+
+    private final class Inbound implements PeerListener.Owner {
+        @Override
+        public boolean admit(PeerId peer) {
+            boolean admitted = addPeer(peer);
+            if (admitted) {
+                EventLoops.submit(outboundLoop, () -> connectBack(peer));
+            }
+            return admitted;
+        }
+
+        @Override
+        public void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message) {
+            if (header.to() == self().brokerId()) {
+                deliver(connection, header, message);
+            } else if (header.relays() < PeerLiveness.RELAYS_MAX) {
+                FrameHeader relayed = new FrameHeader(header.from(), header.to(), header.relays() + 1, header.group());
+                send(routes().get(header.to()), relayed, List.of(message));
+            }
+        }
+
+        private void deliver(InboundConnection connection, FrameHeader header, ByteBuffer message) {
+            ReceiverRegistry.Registration member = receivers.find(header.group());
+            if (member != null && member.tryAcquire(message.capacity())) {
+                member.receiver.onFrame(new InboundConnection.QueuedFrame(header, message, member, connection));
+            } else if (member != null) {
+                framesDropped.increment();
+            }
+        }
     }
 
     // Outbound loop
 
+    private void connectBack(PeerId id) {
+        Peer peer = peers.get(id.brokerId());
+        if (peer != null) {
+            OutboundConnection connection = peer.connection;
+            if (connection != null && connection.leadsToOtherRunThan(id)) {
+                connection.close();
+            }
+            peer.nextAttemptMillis = 0;
+            checkConnection(id.brokerId(), peer);
+        }
+    }
+
     private void checkConnections() {
         try {
+            ticks++;
+            routes().values().forEach(route -> addPeer(route.peer()));
             peers.forEach(this::checkConnection);
+            monitor.onTick(peers.keySet());
         } catch (RuntimeException e) { // An exception would cancel the periodic task.
             LOG.warn("Cannot check the peer connections", e);
         }
     }
 
-    private void checkConnection(String name, Peer peer) {
-        long now = nowMillis();
+    private void checkConnection(int brokerId, Peer peer) {
+        long now = monitor.nowMillis();
         OutboundConnection connection = peer.connection;
-        if (connection != null && connection.isOpen()) {
-            if (connection.isEstablished()) {
-                peer.failingSinceMillis = NOT_FAILING;
-            }
-            if (!connection.pingAndCheckTimeout(now, timing.timeoutMillis())) {
-                return;
-            }
+        if (now - peer.knownMillis > FORGET_AFTER_MILLIS && peers.remove(brokerId, peer)) {
+            peer.disconnect();
+            EventLoops.submit(inboundLoop, () -> listener.disconnect(brokerId));
+        } else if (connection == null || !connection.isOpen()) {
+            peer.connection = null; // releases the queued frames
+            resolveAndConnect(brokerId, peer, now);
+        } else if (now - connection.heardMillis() > settings.timeout().toMillis() + RECONNECT_AFTER_MILLIS) {
             connection.close();
-        }
-        peer.connection = null; // releases the queued frames
-        warnIfFailingTooLong(name, peer, now);
-        String clusterId = settings.clusterId().get();
-        if (now >= peer.nextAttemptMillis && !clusterId.isEmpty()) {
-            peer.nextAttemptMillis = now + timing.retryMillis();
-            Handshake handshake = new Handshake(clusterId, settings.self(), name);
-            // Resolve the address on every attempt, because it may have changed. DNS can be slow, so do it off the
-            // event loop.
-            var unused = CompletableFuture.supplyAsync(
-                            () -> new InetSocketAddress(peer.address.getHostString(), peer.address.getPort()))
-                    .thenAccept(
-                            address -> EventLoops.submit(outboundLoop, () -> connect(name, peer, address, handshake)));
+        } else if (ticks % TICKS_PER_PING == 0) {
+            connection.ping();
         }
     }
 
-    private static void warnIfFailingTooLong(String name, Peer peer, long now) {
-        if (peer.failingSinceMillis == NOT_FAILING) {
-            peer.failingSinceMillis = now;
-        } else if (peer.failingSinceMillis != WARNED && now - peer.failingSinceMillis > WARN_AFTER_MILLIS) {
-            peer.failingSinceMillis = WARNED;
-            LOG.warn(
-                    "Cannot connect to broker {} on its replication port {}. "
-                            + "Replication continues over the cluster port, which is slower",
-                    name,
-                    peer.address);
+    /** Resolves the address on every attempt, because it may have changed. */
+    private void resolveAndConnect(int brokerId, Peer peer, long now) {
+        String clusterId = settings.clusterId().get();
+        if (now >= peer.nextAttemptMillis && !peer.resolving && !clusterId.isEmpty()) {
+            peer.nextAttemptMillis = now + RETRY_MILLIS;
+            peer.resolving = true;
+            resolver.execute(() -> {
+                var address = new InetSocketAddress(peer.address.getHostString(), peer.address.getPort());
+                EventLoops.submit(
+                        outboundLoop, () -> connect(peer, address, new Handshake(clusterId, self(), brokerId)));
+            });
         }
     }
 
     @SuppressWarnings("ReferenceEquality")
-    private void connect(String name, Peer peer, InetSocketAddress address, Handshake handshake) {
-        boolean isRemoved = peers.get(name) != peer; // removed during address resolution
-        if (isRemoved || (peer.connection != null && peer.connection.isOpen())) {
+    private void connect(Peer peer, InetSocketAddress address, Handshake handshake) {
+        peer.resolving = false;
+        if (peers.get(handshake.to()) != peer) { // replaced during address resolution
             return;
         }
         Channel channel;
@@ -347,15 +407,11 @@ public final class PeerConnections implements PeerTransport, Closeable {
             SSLEngine engine = tls.newClientEngine(peer.address.getHostString(), peer.address.getPort());
             channel.pipeline().addLast(new PeerTlsHandler(tls, engine, channel, outboundHandshakes));
         });
-        OutboundConnection connection = new OutboundConnection(
-                channel,
-                handshake,
-                peer.brokerId,
-                settings.limits().queueBytesMax(),
-                rejections,
-                framesDropped::increment,
-                nowMillis());
-        channel.pipeline().addLast(connection);
+        OutboundConnection connection = new OutboundConnection(channel, handshake, rejections, monitor);
+        channel.pipeline()
+                .addLast(
+                        new LengthFieldBasedFrameDecoder(Heartbeat.BYTES_MAX, 0, Integer.BYTES, 0, Integer.BYTES),
+                        connection);
         InetSocketAddress local = settings.outboundHost()
                 .map(host -> new InetSocketAddress(host, 0))
                 .orElse(null);
@@ -367,13 +423,9 @@ public final class PeerConnections implements PeerTransport, Closeable {
                     }
                 }));
         peer.connection = connection;
-        if (peers.get(name) != peer) { // removed by another thread, which may have missed this connection
+        if (peers.get(handshake.to()) != peer) { // removed by another thread, which may have missed this connection
             connection.close();
         }
-    }
-
-    private static long nowMillis() {
-        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
     }
 
     /** Pauses accepting after an error such as "Too many open files", which would otherwise repeat in a busy loop. */

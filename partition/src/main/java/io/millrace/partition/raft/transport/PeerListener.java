@@ -8,60 +8,64 @@ import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelInitializer;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 
 /**
  * The accepting side of the replication port.
  *
- * <p>Each member of the cluster has at most one connection. All other connections have not sent a handshake yet. Their
+ * <p>Each broker has at most one connection. All other connections have not sent a handshake yet. Their
  * number is limited in total and per address, and at a limit the oldest one is closed. A broker sends its handshake
  * immediately, so a flood of silent connections does not lock it out.
  *
- * <p>With TLS, the broker id in a connection's certificate must be the id of the member that its handshake names.
+ * <p>With TLS, the broker id in a connection's certificate must be the one that its handshake names.
  *
  * <p>All connections must use the same event loop, to which this class is confined.
  */
 @ChannelHandler.Sharable
 final class PeerListener extends ChannelInitializer<Channel> implements InboundConnection.Listener {
+    /** The owner of the peers and their routes. */
+    interface Owner {
+        /** Returns whether a broker of this cluster may connect. */
+        boolean admit(PeerId peer);
+
+        void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message);
+    }
+
     private record Pending(InetAddress address, Future<?> deadline) {}
 
     private final PeerConnections.Settings settings;
     private final PeerConnections.Limits limits;
-    private final Function<String, OptionalInt> brokerIdOf;
+    private final Owner owner;
     private final ReceiveMemoryPool memory;
-    private final ReceiverRegistry receivers;
+    private final PeerMonitor monitor;
     private final PeerRejections rejections;
     private final Executor tlsHandshakes;
-    private final Runnable onFrameDropped;
-    private final Map<String, InboundConnection> byPeer = new HashMap<>();
+
+    private final Map<Integer, InboundConnection> byPeer = new HashMap<>();
     /** The connections without a handshake, oldest first. */
     private final Map<InboundConnection, Pending> pending = new LinkedHashMap<>();
 
-    /** @param brokerIdOf returns the broker id of the cluster member with an Akka address, if there is one */
     PeerListener(
             PeerConnections.Settings settings,
-            Function<String, OptionalInt> brokerIdOf,
+            Owner owner,
             ReceiveMemoryPool memory,
-            ReceiverRegistry receivers,
+            PeerMonitor monitor,
             PeerRejections rejections,
-            Executor tlsHandshakes,
-            Runnable onFrameDropped) {
+            Executor tlsHandshakes) {
         this.settings = settings;
         this.limits = settings.limits();
-        this.brokerIdOf = brokerIdOf;
+        this.owner = owner;
         this.memory = memory;
-        this.receivers = receivers;
+        this.monitor = monitor;
         this.rejections = rejections;
         this.tlsHandshakes = tlsHandshakes;
-        this.onFrameDropped = onFrameDropped;
     }
 
     @Override
@@ -71,7 +75,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
                 ? remote.getAddress()
                 : InetAddress.getLoopbackAddress();
         closeOldestIfAtLimit(address);
-        InboundConnection connection = new InboundConnection(channel, receivers, rejections, this);
+        InboundConnection connection = new InboundConnection(channel, monitor, settings.tick(), rejections, this);
         long timeoutMillis = limits.receiveTimeout().toMillis();
         Future<?> deadline = channel.eventLoop()
                 .schedule(
@@ -87,7 +91,7 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
                 BoundedFrameDecoder.OversizePolicy.CLOSE);
         settings.tls().ifPresent(tls -> channel.pipeline()
                 .addLast(new PeerTlsHandler(tls, tls.newServerEngine(), channel, tlsHandshakes)));
-        channel.pipeline().addLast(decoder, connection);
+        channel.pipeline().addLast(connection.newActivityHandler(), decoder, connection);
     }
 
     private void closeOldestIfAtLimit(InetAddress address) {
@@ -116,46 +120,51 @@ final class PeerListener extends ChannelInitializer<Channel> implements InboundC
     }
 
     @Override
-    public OptionalInt onHandshake(InboundConnection connection, Handshake handshake) {
+    public boolean onHandshake(InboundConnection connection, Handshake handshake) {
         String clusterId = settings.clusterId().get();
-        boolean isForThisBroker = handshake.to().equals(settings.self())
-                && !clusterId.isEmpty()
-                && handshake.clusterId().equals(clusterId);
-        OptionalInt brokerId = isForThisBroker ? brokerIdOf.apply(handshake.from()) : OptionalInt.empty();
-        if (brokerId.isPresent()) {
-            if (settings.tls().isPresent()) {
-                connection.requireCertificateOf(brokerId.getAsInt());
-            }
-            removePending(connection);
-            // A crashed host sends no FIN, so close a peer's old connection when it reconnects.
-            InboundConnection earlier = byPeer.put(handshake.from(), connection);
-            if (earlier != null) {
-                earlier.close();
-            }
+        int self = settings.self().brokerId();
+        int brokerId = handshake.from().brokerId();
+        if (handshake.to() != self
+                || brokerId == self
+                || clusterId.isEmpty()
+                || !handshake.clusterId().equals(clusterId)) {
+            return false;
         }
-        return brokerId;
-    }
-
-    @Override
-    public void onFrameDropped() {
-        onFrameDropped.run();
-    }
-
-    @Override
-    public void onClosed(InboundConnection connection, boolean closedByPeer) {
+        if (settings.tls().isPresent()) {
+            connection.requireCertificateOf(brokerId);
+        }
+        if (!owner.admit(handshake.from())) {
+            return false;
+        }
         removePending(connection);
-        String peer = connection.peer();
-        if (peer != null && byPeer.remove(peer, connection) && closedByPeer) {
-            receivers.notifyDisconnected(peer);
+        disconnect(brokerId); // A crashed host sends no FIN, so its old connection may still be open.
+        byPeer.put(brokerId, connection);
+        return true;
+    }
+
+    @Override
+    public void onFrame(InboundConnection connection, FrameHeader header, ByteBuffer message) {
+        owner.onFrame(connection, header, message);
+    }
+
+    @Override
+    public void onClosed(InboundConnection connection) {
+        removePending(connection);
+        PeerId peer = connection.peer();
+        if (peer != null && byPeer.remove(peer.brokerId(), connection)) {
+            monitor.onInboundClosed(peer.brokerId());
         }
     }
 
-    /** Closes the connection of a broker that is no longer a member. */
-    void onPeerRemoved(String peer) {
-        InboundConnection connection = byPeer.remove(peer);
+    void disconnect(int brokerId) {
+        InboundConnection connection = byPeer.remove(brokerId);
         if (connection != null) {
             connection.close();
-            receivers.notifyDisconnected(peer);
+            monitor.onInboundClosed(brokerId);
         }
+    }
+
+    void pushHeartbeats() {
+        List.copyOf(byPeer.values()).forEach(InboundConnection::pushHeartbeat);
     }
 }

@@ -24,12 +24,12 @@ public final class PeerRejections {
         return connections.sum();
     }
 
-    /** Returns the number of invalid Raft messages, from peer connections and from Artery. */
+    /** Returns the number of invalid messages. */
     public long messages() {
         return messages.sum();
     }
 
-    /** Records an invalid Raft message. */
+    /** Records an invalid message. */
     public void onInvalidMessage(String peer, String problem) {
         messages.increment();
         messageLog.warn(
@@ -44,18 +44,20 @@ public final class PeerRejections {
                 "Closed a replication connection from {}: {}", remote, ClientText.escape(problem, PROBLEM_CHARS_MAX));
     }
 
-    void onUntrustedReceiver(String peer, String problem) {
+    void onUntrustedReceiver(int peer, String problem) {
         connections.increment();
         receiverLog.warn(
-                "Closed the replication connection to {}: {}", peer, ClientText.escape(problem, PROBLEM_CHARS_MAX));
+                "Closed the replication connection to broker {}: {}",
+                peer,
+                ClientText.escape(problem, PROBLEM_CHARS_MAX));
     }
 
-    /** Not a warning, because brokers learn the cluster id and each other's membership at different times. */
+    /** Not a warning, because brokers learn the cluster id at different times. */
     void onUnknownPeer(Object remote, Handshake handshake) {
         connections.increment();
         unknownPeerLog.info(
-                "Closed a replication connection from {}: its handshake does not match this broker, its cluster or "
-                        + "its known members, which is normal while a broker starts: {}",
+                "Closed a replication connection from {}: its handshake does not match this broker or its cluster, "
+                        + "or its broker id is in use. This is normal while a broker starts: {}",
                 remote,
                 ClientText.escape(handshake.toString(), PROBLEM_CHARS_MAX));
     }

@@ -13,7 +13,6 @@ import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
 
 /**
  * The binary encoding of a Raft {@link Message}: type (1 byte), from and to (4 each), term (8), then the remaining
@@ -27,31 +26,11 @@ public final class RaftMessageCodec {
 
     private RaftMessageCodec() {}
 
-    public static int sizeBound(Message message) {
-        int size = fieldBytesBound(message);
-        if (message instanceof Message.AppendRequest append) {
-            for (Entry entry : append.entries()) {
-                size += entry.payload().sizeBytes();
-            }
-        } else if (message instanceof Message.InstallSnapshot install) {
-            size += install.chunk().sizeBytes();
-        }
-        return size;
-    }
-
     private static int fieldBytesBound(Message message) {
         int entries = message instanceof Message.AppendRequest append
                 ? append.entries().size()
                 : 0;
         return FIELDS_BYTES_MAX + ENTRY_BYTES * entries;
-    }
-
-    /** Encodes a message into one buffer, copying the payloads. */
-    public static void write(Message message, ByteBuffer to) {
-        write(
-                message,
-                to,
-                (payload, written) -> written.put(payload.array(), payload.arrayOffset(), payload.sizeBytes()));
     }
 
     /** Encodes a message as a list of buffers, without copying the payloads. */
@@ -162,44 +141,32 @@ public final class RaftMessageCodec {
     }
 
     /**
-     * Decodes a message, copying the payloads out of the buffer.
-     *
-     * @throws IllegalArgumentException if the encoding is invalid
-     */
-    public static Message read(ByteBuffer from) {
-        return read(from, LengthPrefixed::getPayload);
-    }
-
-    /**
      * Decodes a message without copying the payloads.
      *
      * @param from a heap buffer that the payloads refer to; it must not be modified afterwards
      * @throws IllegalArgumentException if the buffer does not hold exactly one message
      */
     public static Message readWithoutCopy(ByteBuffer from) {
-        Message message = read(from, LengthPrefixed::sharePayload);
+        int bytes = from.remaining();
+        Message message;
+        try {
+            message = readFields(from);
+        } catch (BufferUnderflowException e) {
+            throw new IllegalArgumentException("Raft message is truncated after " + bytes + " bytes", e);
+        }
         if (from.hasRemaining()) {
             throw new IllegalArgumentException("Raft message is followed by " + from.remaining() + " extra bytes");
         }
         return message;
     }
 
-    private static Message read(ByteBuffer from, Function<ByteBuffer, Payload> payloads) {
-        int bytes = from.remaining();
-        try {
-            return readFields(from, payloads);
-        } catch (BufferUnderflowException e) {
-            throw new IllegalArgumentException("Raft message is truncated after " + bytes + " bytes", e);
-        }
-    }
-
-    private static Message readFields(ByteBuffer from, Function<ByteBuffer, Payload> payloads) {
+    private static Message readFields(ByteBuffer from) {
         byte type = from.get();
         NodeId sender = new NodeId(from.getInt());
         NodeId to = new NodeId(from.getInt());
         long term = from.getLong();
         return switch (type) {
-            case 1 -> readAppend(from, sender, to, term, payloads);
+            case 1 -> readAppend(from, sender, to, term);
             case 2 -> new Message.AppendAccepted(sender, to, term, from.getLong(), from.getLong(), from.get() == 1);
             case 3 -> new Message.AppendRejected(sender, to, term, from.getLong(), getPosition(from), from.getLong());
             case 4 -> new Message.VoteRequest(sender, to, term, getPosition(from), from.get() == 1);
@@ -214,7 +181,7 @@ public final class RaftMessageCodec {
             case 13 -> new Message.ReadIndexResponse(sender, to, term, from.getLong(), getOutcome(from));
             case 14 ->
                 new Message.InstallSnapshot(
-                        sender, to, term, getSnapshotId(from), from.getLong(), payloads.apply(from));
+                        sender, to, term, getSnapshotId(from), from.getLong(), LengthPrefixed.sharePayload(from));
             case 15 ->
                 new Message.SnapshotReceived(sender, to, term, getSnapshotId(from), from.getLong(), from.getLong());
             case 16 -> new Message.RebuildRequest(sender, to, term, from.getLong());
@@ -223,8 +190,7 @@ public final class RaftMessageCodec {
         };
     }
 
-    private static Message readAppend(
-            ByteBuffer from, NodeId sender, NodeId to, long term, Function<ByteBuffer, Payload> payloads) {
+    private static Message readAppend(ByteBuffer from, NodeId sender, NodeId to, long term) {
         LogPosition previous = getPosition(from);
         long commitIndex = from.getLong();
         int count = from.getInt();
@@ -236,7 +202,7 @@ public final class RaftMessageCodec {
         for (int i = 1; i <= count; i++) {
             long entryTerm = from.getLong();
             EntryType entryType = EntryType.ofCode(from.get());
-            entries.add(new Entry(previous.index() + i, entryTerm, entryType, payloads.apply(from)));
+            entries.add(new Entry(previous.index() + i, entryTerm, entryType, LengthPrefixed.sharePayload(from)));
         }
         return new Message.AppendRequest(sender, to, term, previous, entries, commitIndex);
     }

@@ -25,13 +25,13 @@ final class ReceiverRegistry {
     private final Map<GroupKey, Registration> registrations = new ConcurrentHashMap<>();
     private final AtomicLong totalBytes = new AtomicLong();
 
-    /** @param bytesMax the limit for all members; it can be exceeded by one frame and by the reserves */
+    /** @param bytesMax the limit for all members; it can be exceeded by one frame, the reserves and actor messages */
     ReceiverRegistry(long bytesMax) {
         this.bytesMax = bytesMax;
     }
 
     void register(GroupKey group, FrameReceiver receiver) {
-        Registration replaced = registrations.put(group, new Registration(receiver));
+        Registration replaced = registrations.put(group, new Registration(receiver, group.equals(GroupKey.ACTORS)));
         if (replaced != null) {
             replaced.close();
         }
@@ -45,11 +45,14 @@ final class ReceiverRegistry {
     }
 
     @Nullable Registration find(GroupKey group) {
-        return registrations.get(group);
+        Registration member = registrations.get(group);
+        return member != null || group.topicId() < 0 ? member : registrations.get(GroupKey.NOT_RUNNING);
     }
 
-    void notifyDisconnected(String peer) {
-        registrations.values().forEach(registration -> registration.receiver.onDisconnected(peer));
+    void notifyReachability(int brokerId, boolean reachable) {
+        registrations
+                .values()
+                .forEach(registration -> registration.receiver.onReachabilityChanged(brokerId, reachable));
     }
 
     long queuedBytes() {
@@ -59,17 +62,23 @@ final class ReceiverRegistry {
     /** One member and the bytes that are queued for it. */
     final class Registration {
         final FrameReceiver receiver;
+
+        /** Actor messages are not retransmitted, so the backlog of replicas must not displace them. */
+        private final boolean ignoresTotal;
+
         private long bytes;
         private boolean closed;
 
-        private Registration(FrameReceiver receiver) {
+        private Registration(FrameReceiver receiver, boolean ignoresTotal) {
+            this.ignoresTotal = ignoresTotal;
             this.receiver = receiver;
         }
 
         /** Returns false if the frame must be dropped. */
         synchronized boolean tryAcquire(int frameBytes) {
             long cost = (long) frameBytes + FRAME_OVERHEAD_BYTES;
-            boolean fits = bytes + cost <= RESERVE_BYTES || (totalBytes.get() < bytesMax && bytes < bytesMax / 2);
+            boolean fits = bytes + cost <= RESERVE_BYTES
+                    || (ignoresTotal ? bytes < bytesMax : totalBytes.get() < bytesMax && bytes < bytesMax / 2);
             if (closed || !fits) {
                 return false;
             }

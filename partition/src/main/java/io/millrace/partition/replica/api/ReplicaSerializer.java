@@ -9,27 +9,23 @@ import akka.serialization.SerializerWithStringManifest;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
 import io.millrace.partition.raft.transport.LengthPrefixed;
-import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.io.NotSerializableException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /**
- * The Akka serializer for frequent messages and those that carry records: Raft messages, produce and fetch requests,
- * and their replies. It writes directly into Artery's buffers, so payloads are copied once on each side.
+ * The Akka serializer for frequent messages and those that carry records: produce and fetch requests, and their
+ * replies.
  *
  * <p>A format change requires a new manifest, because brokers of two versions communicate during a rolling upgrade.
  */
 public final class ReplicaSerializer extends SerializerWithStringManifest implements ByteBufferSerializer {
-    private static final String PEER = "P";
     private static final String PRODUCE = "p";
     private static final String PRODUCE_HASHED = "ph";
     private static final String PRODUCE_IN_TRANSACTION = "pt";
@@ -75,9 +71,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     @Override
     public String manifest(Object message) {
-        if (message instanceof PeerMessage) {
-            return PEER;
-        } else if (message instanceof PartitionCommand.Produce produce) {
+        if (message instanceof PartitionCommand.Produce produce) {
             if (produce.imported()) {
                 return PRODUCE_IMPORTED;
             } else if (produce.timed()) {
@@ -149,11 +143,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     private int sizeBound(Object message) {
         int fixed = 1_024;
-        if (message instanceof PeerMessage peer) {
-            return fixed
-                    + RaftMessageCodec.sizeBound(peer.message())
-                    + 3 * peer.clusterId().length();
-        } else if (message instanceof PartitionCommand.Produce produce) {
+        if (message instanceof PartitionCommand.Produce produce) {
             return fixed + produce.sizeBytes();
         } else if (message instanceof PartitionReply.Producers reply) {
             return fixed + ProducerWireFormat.PRODUCER_BYTES * reply.producers().size();
@@ -184,11 +174,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     }
 
     private void write(Object message, ByteBuffer to) {
-        if (message instanceof PeerMessage peer) {
-            putString(to, peer.clusterId());
-            putRef(to, peer.sender());
-            RaftMessageCodec.write(peer.message(), to);
-        } else if (message instanceof PartitionCommand.Produce produce) {
+        if (message instanceof PartitionCommand.Produce produce) {
             to.putLong(produce.requestId()).putInt(produce.recordCount());
             putRef(to, produce.replyTo());
             LengthPrefixed.putPayload(to, produce.batches());
@@ -262,7 +248,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(done.requestId()).putInt(done.broker());
         } else if (message instanceof PartitionReply.TransferFailed reply) {
             to.putLong(reply.requestId());
-            putString(to, reply.reason().name());
+            LengthPrefixed.putString(to, reply.reason().name());
         } else if (message instanceof PartitionReply.NotLeader reply) {
             to.putLong(reply.requestId());
             putBroker(to, reply.leader());
@@ -278,7 +264,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(unknown.requestId());
         } else if (message instanceof PartitionReply.ReplicaFailed failed) {
             to.putLong(failed.requestId());
-            putString(to, failed.problem());
+            LengthPrefixed.putString(to, failed.problem());
         } else if (!(message instanceof ReplicaMessage.Open)) {
             throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
         }
@@ -302,11 +288,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     }
 
     private Object read(ByteBuffer from, String manifest) throws NotSerializableException {
-        if (manifest.equals(PEER)) {
-            String clusterId = getString(from);
-            ActorRef<PeerMessage> sender = getRef(from);
-            return new PeerMessage(clusterId, sender, RaftMessageCodec.read(from));
-        } else if (manifest.equals(OPEN)) {
+        if (manifest.equals(OPEN)) {
             return ReplicaMessage.Open.INSTANCE;
         }
         long id = from.getLong();
@@ -405,7 +387,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                 return new PartitionReply.LeadershipTransferred(id, from.getInt());
             }
             case TRANSFER_FAILED -> {
-                return new PartitionReply.TransferFailed(id, TransferFailure.valueOf(getString(from)));
+                return new PartitionReply.TransferFailed(id, TransferFailure.valueOf(LengthPrefixed.getString(from)));
             }
             case NOT_LEADER -> {
                 return new PartitionReply.NotLeader(id, getBroker(from));
@@ -426,18 +408,18 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                 return new PartitionReply.OutcomeUnknown(id);
             }
             case FAILED -> {
-                return new PartitionReply.ReplicaFailed(id, getString(from));
+                return new PartitionReply.ReplicaFailed(id, LengthPrefixed.getString(from));
             }
             default -> throw new NotSerializableException("unknown manifest " + manifest);
         }
     }
 
     private void putRef(ByteBuffer to, ActorRef<?> ref) {
-        putString(to, refs.toSerializationFormat(ref));
+        LengthPrefixed.putString(to, refs.toSerializationFormat(ref));
     }
 
     private <T> ActorRef<T> getRef(ByteBuffer from) {
-        return refs.resolveActorRef(getString(from));
+        return refs.resolveActorRef(LengthPrefixed.getString(from));
     }
 
     private static void putBroker(ByteBuffer to, OptionalInt broker) {
@@ -456,14 +438,5 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
 
     private static OptionalLong getOptional(ByteBuffer from) {
         return from.get() == 0 ? OptionalLong.empty() : OptionalLong.of(from.getLong());
-    }
-
-    private static void putString(ByteBuffer to, String text) {
-        byte[] utf8 = text.getBytes(StandardCharsets.UTF_8);
-        to.putInt(utf8.length).put(utf8);
-    }
-
-    private static String getString(ByteBuffer from) {
-        return new String(LengthPrefixed.getBytes(from), StandardCharsets.UTF_8);
     }
 }

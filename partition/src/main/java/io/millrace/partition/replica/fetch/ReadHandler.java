@@ -14,7 +14,7 @@ import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.transport.ArterySendWindows;
+import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
@@ -113,7 +113,6 @@ public final class ReadHandler {
     private final PartitionSettings settings;
     private final Replica replica;
     private final LoadMeter load;
-    private final ArterySendWindows windows;
     private final DelayedFetches delayedFetches;
     private final LinearizableReads linearizableReads;
     /** The commit index that the delayed fetches were last checked against. */
@@ -135,7 +134,7 @@ public final class ReadHandler {
         this.settings = settings;
         this.replica = replica;
         this.load = load;
-        this.windows = ArterySendWindows.get(actor.getSystem());
+
         this.delayedFetches =
                 new DelayedFetches(timers, monotonicMillis, settings.delayedFetchesMax(), FetchTimedOut::new);
         this.linearizableReads = new LinearizableReads(settings.delayedFetchesMax());
@@ -487,10 +486,10 @@ public final class ReadHandler {
                     replica.logStartOffset(),
                     replica.offsets().highWatermark(),
                     replica.lastStableOffset());
-            if (windows.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
+            if (PeerMessaging.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
                 load.fetched(batches.sizeBytes());
             } else {
-                respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), windows.windowBytes()));
+                respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), PeerMessaging.WINDOW_BYTES));
             }
         } else if (!delayedFetches.add(
                 fetch, Math.min(fetch.minBytes(), maxBytes(fetch)) - (long) batches.sizeBytes())) {

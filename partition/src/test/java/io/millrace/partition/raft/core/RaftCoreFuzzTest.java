@@ -6,11 +6,12 @@ import com.code_intelligence.jazzer.junit.FuzzTest;
 import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.message.MessageValidator;
 import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.transport.LengthPrefixed;
 import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.nio.ByteBuffer;
 
 class RaftCoreFuzzTest {
-    /** The input is a sequence of encoded messages, which both a leader and a follower receive. */
+    /** The input is a sequence of length-prefixed messages, which both a leader and a follower receive. */
     @FuzzTest(maxDuration = "30s")
     void messagesThatPassTheChecksBreakNoInvariant(byte[] input) {
         RaftHarness follower = RaftHarness.follower(3, 1, 1, 2, 2);
@@ -20,10 +21,10 @@ class RaftCoreFuzzTest {
     }
 
     private static void deliverAll(RaftHarness member, ByteBuffer input) {
-        while (input.hasRemaining()) {
+        while (input.remaining() >= Integer.BYTES) {
             Message message;
             try {
-                message = RaftMessageCodec.read(input);
+                message = RaftMessageCodec.readWithoutCopy(ByteBuffer.wrap(LengthPrefixed.getBytes(input)));
                 MessageValidator.validate(message, MessageValidator.termMax(0));
             } catch (IllegalArgumentException rejected) {
                 return;

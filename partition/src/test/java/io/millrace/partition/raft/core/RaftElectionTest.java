@@ -112,22 +112,46 @@ class RaftElectionTest {
         }
 
         @Test
-        void messageFromUnreachableLeaderRestoresNormalTimeout() {
+        void lateMessageFromUnreachableLeaderGivesItOnlyOneElectionTimeout() {
             RaftHarness harness = followerOf2();
             harness.step(new Input.PeerUnreachable(node(2)));
+            harness.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
+            assertThat(harness.core.isQuiesced()).isFalse();
+            assertThat(harness.core.deadlineMillis() - harness.nowMillis()).isBetween(500L, 1_000L);
+            assertThat(wouldVoteFor3(harness)).isFalse();
+            harness.advanceClock(500);
+            assertThat(wouldVoteFor3(harness)).isTrue();
+        }
+
+        @Test
+        void leaderThatIsReachableAgainGetsTheSilenceTimeout() {
+            RaftHarness harness = followerOf2();
+            harness.step(new Input.PeerUnreachable(node(2)));
+            harness.step(new Input.PeerReachable(node(2)));
             harness.receiveAppend(2, 2, at(1, 1), 0);
             assertThat(harness.core.deadlineMillis() - harness.nowMillis()).isBetween(2_500L, 3_000L);
             assertThat(wouldVoteFor3(harness)).isFalse();
         }
 
         @Test
-        void followerWokenByPreVoteWaitsOneElectionTimeoutForLeader() {
+        void leaderThatRequestsAPreVoteHasSteppedDown() {
+            RaftHarness harness = followerOf2();
+            harness.receivePreVoteRequest(2, 2, at(1, 1)); // a late request from the election that it won
+            assertThat(wouldVoteFor3(harness)).isFalse();
+            harness.receivePreVoteRequest(2, 3, at(1, 1));
+            assertThat(wouldVoteFor3(harness)).isTrue();
+        }
+
+        /** The member that requests the pre-vote may be the slow one. */
+        @Test
+        void followerWokenByPreVoteGivesTheLeaderTheSilenceTimeout() {
             RaftHarness harness = followerOf2();
             harness.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
             harness.advanceClock(60_000);
             assertThat(wouldVoteFor3(harness)).isFalse();
-            assertThat(harness.core.deadlineMillis() - harness.nowMillis()).isBetween(500L, 1_000L);
-            harness.elapse(500);
+            assertThat(harness.elapse(2_499).messages()).isEmpty();
+            assertThat(wouldVoteFor3(harness)).isFalse();
+            harness.elapse(1);
             assertThat(wouldVoteFor3(harness)).isTrue();
         }
 

@@ -266,11 +266,10 @@ class RaftQuiescenceTest {
         @Test
         void followerCampaignsSoonAfterLeaderBecomesUnreachable() {
             RaftHarness harness = quiescedFollower();
-            assertThat(harness.core.watchedPeers()).containsExactly(node(2));
             Output output = harness.step(new Input.PeerUnreachable(node(2)));
             assertThat(output.deadlineMillis() - harness.nowMillis())
                     .as("at a random time, because many groups wake at once")
-                    .isBetween(0L, 500L);
+                    .isBetween(0L, SETTINGS.heartbeatMillis());
             assertThat(messages(harness.timeOut(), Message.PreVoteRequest.class))
                     .hasSize(2);
             Output preVote = harness.receivePreVoteRequest(3, 3, at(1, 1));
@@ -287,19 +286,15 @@ class RaftQuiescenceTest {
         @Test
         void leaderStaysQuiescedWhenUpToDateFollowerIsUnreachable() {
             RaftHarness harness = quiescedLeader();
-            assertThat(harness.core.watchedPeers()).containsExactlyInAnyOrder(node(2), node(3));
             assertThat(harness.step(new Input.PeerUnreachable(node(3))).messages())
                     .isEmpty();
             assertThat(harness.core.isQuiesced()).isTrue();
-            assertThat(harness.core.watchedPeers()).containsExactly(node(2));
-            assertThat(harness.core.awaitedPeers()).containsExactly(node(3));
             assertThat(harness.core.countLaggingMembers(1)).isEqualTo(1);
             assertThat(harness.core.countInSyncVoters(1)).isEqualTo(2);
 
             assertThat(harness.step(new Input.PeerReachable(node(3))).messages())
                     .isEmpty();
             assertThat(harness.core.isQuiesced()).isTrue();
-            assertThat(harness.core.watchedPeers()).containsExactlyInAnyOrder(node(2), node(3));
             assertThat(harness.core.countLaggingMembers(1)).isZero();
             assertThat(harness.core.countInSyncVoters(1)).isEqualTo(3);
         }
@@ -320,7 +315,7 @@ class RaftQuiescenceTest {
             harness.receiveAccepted(3, 2);
             harness.step(new Input.PeerUnreachable(node(2)));
             idleUntilQuiesced(harness, 3);
-            assertThat(harness.core.awaitedPeers()).containsExactly(node(2));
+            assertThat(harness.core.countLaggingMembers(1)).isOne();
 
             Output output = harness.step(new Input.PeerReachable(node(2)));
             assertThat(harness.core.isQuiesced()).isFalse();

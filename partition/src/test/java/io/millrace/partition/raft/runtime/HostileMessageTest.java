@@ -1,5 +1,6 @@
 package io.millrace.partition.raft.runtime;
 
+import static io.millrace.partition.raft.transport.RaftMessageCodecTest.encode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -37,7 +38,6 @@ import io.millrace.partition.raft.transport.FrameReceiver;
 import io.millrace.partition.raft.transport.InboundFrame;
 import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.partition.raft.transport.PeerTransport;
-import io.millrace.partition.raft.transport.RaftMessageCodec;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import java.nio.ByteBuffer;
@@ -47,7 +47,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -76,11 +75,9 @@ class HostileMessageTest {
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
                 network,
                 network,
-                new BrokerReachabilityWatcher(),
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
                 ReplicaMetrics.NONE,
-                () -> "",
                 nowMillis::get,
                 nowMillis::get);
         ReplicaId id = new ReplicaId("orders", LAST_TOPIC_ID.incrementAndGet(), 0, SELF.value());
@@ -210,24 +207,19 @@ class HostileMessageTest {
         return new Entry(index, term, EntryType.NOOP, Payload.EMPTY);
     }
 
-    private static ByteBuffer encode(Message message) {
-        ByteBuffer buffer = ByteBuffer.allocate(RaftMessageCodec.sizeBound(message));
-        RaftMessageCodec.write(message, buffer);
-        return buffer.flip();
-    }
-
     /** Delivers a frame on the connection of broker 2, and returns why it was rejected, or an empty string. */
     private String rejectionOf(ByteBuffer bytes) {
-        Frame frame = new Frame("peer", PEER.value(), bytes, new CompletableFuture<>(), new CompletableFuture<>());
+        Frame frame = new Frame(
+                new GroupKey(1, 0), PEER.value(), bytes, new CompletableFuture<>(), new CompletableFuture<>());
         network.receiver.join().onFrame(frame);
         status();
         assertThat(frame.released()).isDone();
         return frame.rejection().getNow("");
     }
 
-    /** Delivers a message as Artery would. */
+    /** Delivers a message as sharding would. */
     private void deliver(Message message) {
-        member.tell(new RaftCommand.Deliver(new PeerMessage("", KIT.system().ignoreRef(), message)));
+        member.tell(new RaftCommand.Deliver(new PeerMessage(message)));
     }
 
     private RaftStatus status() {
@@ -246,7 +238,7 @@ class HostileMessageTest {
     }
 
     private record Frame(
-            String peer,
+            GroupKey group,
             int brokerId,
             ByteBuffer bytes,
             CompletableFuture<Boolean> released,
@@ -280,11 +272,6 @@ class HostileMessageTest {
 
         @Override
         public void unregister(GroupKey group, FrameReceiver member) {}
-
-        @Override
-        public boolean send(String peer, GroupKey group, Supplier<List<ByteBuffer>> message) {
-            return true;
-        }
 
         @Override
         public boolean send(ReplicaId to, ReplicaMessage message) {

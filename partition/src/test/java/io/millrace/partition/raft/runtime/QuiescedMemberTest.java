@@ -34,16 +34,15 @@ import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.partition.raft.transport.PeerTransport;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -64,10 +63,11 @@ class QuiescedMemberTest {
     private final ReplicaId id = new ReplicaId("orders", ++lastTopicId, 0, SELF.value());
     private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
     private final TestProbe<ReplicaMessage> others = KIT.createTestProbe();
-    private final BrokerReachabilityWatcher watcher = new BrokerReachabilityWatcher();
     private final AtomicLong nowMillis = new AtomicLong();
     private final AtomicInteger clockReads = new AtomicInteger();
     private final CompletableFuture<FrameReceiver> receiver = new CompletableFuture<>();
+    private final CompletableFuture<FrameReceiver> unregistered = new CompletableFuture<>();
+    private final Set<Integer> unreachable = ConcurrentHashMap.newKeySet();
     private final ActorRef<RaftCommand> member;
 
     QuiescedMemberTest(@TempDir Path directory) {
@@ -80,11 +80,9 @@ class QuiescedMemberTest {
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
                 new ProbeRouter(),
                 new CapturingTransport(),
-                watcher,
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
                 ReplicaMetrics.NONE,
-                () -> "",
                 () -> {
                     clockReads.incrementAndGet();
                     return nowMillis.get();
@@ -142,7 +140,7 @@ class QuiescedMemberTest {
     void followerCampaignsSoonAfterTheLeaderBecomesUnreachable() {
         followUntilQuiesced();
         advance(AN_HOUR);
-        watcher.unreachable(SECOND.value());
+        reportUnreachable(SECOND);
         status();
         advance(Duration.ofMillis(RaftSettings.DEFAULT.electionTimeoutMillisMin()));
         assertThat(await(Message.PreVoteRequest.class).to()).isEqualTo(SECOND);
@@ -153,8 +151,8 @@ class QuiescedMemberTest {
     void leaderResumesHeartbeatsWhenItsFollowersBecomeUnreachable() {
         leadUntilQuiesced();
         advance(AN_HOUR);
-        watcher.unreachable(SECOND.value());
-        watcher.unreachable(THIRD.value());
+        reportUnreachable(SECOND);
+        reportUnreachable(THIRD);
         assertThat(await(Message.AppendRequest.class).to()).isEqualTo(SECOND);
         assertThat(await(Message.AppendRequest.class).to()).isEqualTo(THIRD);
     }
@@ -163,10 +161,10 @@ class QuiescedMemberTest {
     void activeFollowerCampaignsSoonAfterTheLeadersConnectionCloses() {
         deliver(new Message.AppendRequest(SECOND, SELF, 1, LogPosition.ZERO, List.of(), 0));
         await(Message.AppendAccepted.class);
-        receiver.join().onDisconnected("another process");
+        reportUnreachable(THIRD);
         advance(Duration.ofMillis(RaftSettings.DEFAULT.electionTimeoutMillisMin()));
         TIME.expectNoMessageFor(Duration.ofMillis(1), others);
-        receiver.join().onDisconnected(others.getRef().path().address().hostPort());
+        reportUnreachable(SECOND);
         status();
         advance(Duration.ofMillis(RaftSettings.DEFAULT.electionTimeoutMillisMin()));
         assertThat(await(Message.PreVoteRequest.class).to()).isEqualTo(SECOND);
@@ -178,7 +176,7 @@ class QuiescedMemberTest {
         KIT.stop(member, ReplicaGroup.TIMEOUT);
         assertThat(await(Message.Resigned.class).to()).isEqualTo(SECOND);
         assertThat(await(Message.Resigned.class).to()).isEqualTo(THIRD);
-        watcher.unreachable(SECOND.value()); // would be a dead letter if the stopped actor were still registered
+        assertThat(unregistered.join()).isSameAs(receiver.join());
     }
 
     private void leadUntilQuiesced() {
@@ -203,8 +201,13 @@ class QuiescedMemberTest {
         await(Message.AppendAccepted.class);
     }
 
+    private void reportUnreachable(NodeId node) {
+        unreachable.add(node.value());
+        receiver.join().onReachabilityChanged(node.value(), false);
+    }
+
     private void deliver(Message message) {
-        member.tell(new RaftCommand.Deliver(new PeerMessage("", others.getRef().narrow(), message)));
+        member.tell(new RaftCommand.Deliver(new PeerMessage(message)));
     }
 
     /** Advances the clock and waits until the member has handled all expired timers. */
@@ -241,11 +244,8 @@ class QuiescedMemberTest {
         }
 
         @Override
-        public void unregister(GroupKey group, FrameReceiver member) {}
-
-        @Override
-        public boolean send(String peer, GroupKey group, Supplier<List<ByteBuffer>> message) {
-            return false;
+        public void unregister(GroupKey group, FrameReceiver member) {
+            unregistered.complete(member);
         }
     }
 
@@ -258,7 +258,7 @@ class QuiescedMemberTest {
 
         @Override
         public boolean isReachable(int broker) {
-            return true;
+            return !unreachable.contains(broker);
         }
     }
 }

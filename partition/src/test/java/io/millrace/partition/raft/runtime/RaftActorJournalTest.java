@@ -158,7 +158,7 @@ class RaftActorJournalTest {
     }
 
     private RaftCommand deliver(Message message) {
-        return new RaftCommand.Deliver(new PeerMessage("", peer.getRef(), message));
+        return new RaftCommand.Deliver(new PeerMessage(message));
     }
 
     /** Returns the next response, which the member sends only once its content is durable. */
@@ -196,7 +196,7 @@ class RaftActorJournalTest {
     private EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member(Disk disk) {
         return EventSourcedBehaviorTestKit.create(
                 KIT.system(),
-                RaftActorTest.member(id, disk, new OpenLogs(), owner.getRef()),
+                RaftActorTest.member(id, disk, new OpenLogs(), owner.getRef(), peer.getRef()),
                 EventSourcedBehaviorTestKit.enabledSerializationSettings().withVerifyCommands(false));
     }
 

@@ -97,12 +97,14 @@ class RaftActorTest {
     }
 
     private ActorRef<RaftCommand> start(Set<NodeId> bootstrapMembers, int others) {
-        return KIT.spawn(member(id, disk, openLogs, electionLimiter, bootstrapMembers, others, owner.getRef()));
+        return KIT.spawn(
+                member(id, disk, openLogs, electionLimiter, bootstrapMembers, others, owner.getRef(), peer.getRef()));
     }
 
     /** Returns a bootstrap member of a group with the second and third nodes. */
-    static Behavior<RaftCommand> member(ReplicaId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> owner) {
-        return member(id, disk, openLogs, new ElectionLimiter(), Set.of(SELF, SECOND, THIRD), 2, owner);
+    static Behavior<RaftCommand> member(
+            ReplicaId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> owner, ActorRef<PeerMessage> peers) {
+        return member(id, disk, openLogs, new ElectionLimiter(), Set.of(SELF, SECOND, THIRD), 2, owner, peers);
     }
 
     private static Behavior<RaftCommand> member(
@@ -112,7 +114,8 @@ class RaftActorTest {
             ElectionLimiter electionLimiter,
             Set<NodeId> bootstrapMembers,
             int others,
-            ActorRef<RaftEvent> owner) {
+            ActorRef<RaftEvent> owner,
+            ActorRef<PeerMessage> peers) {
         ReplicaContext context = new ReplicaContext(
                 disk,
                 openLogs,
@@ -120,13 +123,11 @@ class RaftActorTest {
                 NO_TIMEOUTS,
                 LogSettings.DEFAULT,
                 new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
-                new NoOpRouter(),
+                new ProbeRouter(peers),
                 PeerTransport.NONE,
-                new BrokerReachabilityWatcher(),
                 electionLimiter,
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
                 ReplicaMetrics.NONE,
-                () -> "",
                 () -> 0,
                 () -> 0);
         Membership membership = Membership.ofVoters(new TreeSet<>(bootstrapMembers));
@@ -154,7 +155,7 @@ class RaftActorTest {
     }
 
     private void deliver(Message message) {
-        member.tell(new RaftCommand.Deliver(new PeerMessage("", peer.getRef(), message)));
+        member.tell(new RaftCommand.Deliver(new PeerMessage(message)));
     }
 
     private void requestVote(NodeId candidate, long term) {
@@ -169,15 +170,6 @@ class RaftActorTest {
         TestProbe<RaftStatus> probe = KIT.createTestProbe();
         member.tell(new RaftCommand.GetStatus(probe.getRef()));
         return probe.receiveMessage(ReplicaGroup.TIMEOUT);
-    }
-
-    @Test
-    void messageFromAnotherClusterIsIgnored() {
-        awaitStart();
-        member.tell(new RaftCommand.Deliver(
-                new PeerMessage("other", peer.getRef(), new Message.VoteRequest(SECOND, SELF, 9, LogPosition.ZERO))));
-        requestVote(SECOND, 1);
-        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 1, true));
     }
 
     @Test
@@ -435,7 +427,6 @@ class RaftActorTest {
     /** Makes the member the leader of term 1, with its no-op entry committed. */
     private void becomeLeader() {
         awaitStart();
-        deliver(new Message.AppendAccepted(SECOND, SELF, 0, 0)); // gives the member the peer's ActorRef
         member.tell(RaftCommand.Campaign.INSTANCE);
         deliver(new Message.PreVoteResponse(SECOND, SELF, 1, true));
         deliver(new Message.VoteResponse(SECOND, SELF, 1, true));
@@ -580,11 +571,12 @@ class RaftActorTest {
         }
     }
 
-    /** A router that drops everything, so that members are reachable only by ActorRef. */
-    private static final class NoOpRouter implements PeerRouter {
+    /** A router that sends the messages for all other members to one probe. */
+    private record ProbeRouter(ActorRef<PeerMessage> probe) implements PeerRouter {
         @Override
         public boolean send(ReplicaId to, ReplicaMessage message) {
-            return false;
+            probe.tell((PeerMessage) message);
+            return true;
         }
 
         @Override

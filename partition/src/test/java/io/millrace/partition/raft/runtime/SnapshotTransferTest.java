@@ -111,11 +111,9 @@ class SnapshotTransferTest {
                 new CacheBudget(new CacheBudget.Limits(1 << 10, 1 << 10)),
                 new Network(),
                 PeerTransport.NONE,
-                new BrokerReachabilityWatcher(),
                 new ElectionLimiter(),
                 new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
                 ReplicaMetrics.NONE,
-                () -> "",
                 () -> System.nanoTime() / 1_000_000,
                 () -> 0);
         members.put(

@@ -1,11 +1,18 @@
 package io.millrace.partition.raft.transport;
 
+import static io.millrace.partition.raft.transport.PeerFixtures.CLUSTER;
+import static io.millrace.partition.raft.transport.PeerFixtures.GROUP;
+import static io.millrace.partition.raft.transport.PeerFixtures.await;
+import static io.millrace.partition.raft.transport.PeerFixtures.awaitClosed;
+import static io.millrace.partition.raft.transport.PeerFixtures.id;
+import static io.millrace.partition.raft.transport.PeerFixtures.readHeartbeat;
+import static io.millrace.partition.raft.transport.PeerFixtures.write;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.GroupKey;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
@@ -14,10 +21,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -25,173 +31,94 @@ import org.junit.jupiter.api.Timeout;
 /** Tests peer connections over real loopback sockets. */
 @Timeout(120)
 class PeerConnectionsTest {
-    private static final GroupKey GROUP = new GroupKey(17, 3);
-    private static final String CLUSTER = "a cluster";
+    /** For tests that wait for the timeout. A pause of this JVM does not count towards it. */
+    private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
-    private static final int RECEIVE_BYTES_MAX = 32 << 20;
-    private static final int HANDSHAKES_MAX = 16;
-
+    private final List<TestPeer> open = new ArrayList<>();
+    private Duration timeout = TestPeer.LONG_TIMEOUT;
     private Duration receiveTimeout = Duration.ofMinutes(5);
 
-    private final List<PeerConnections> open = new ArrayList<>();
-    private final BlockingQueue<InboundFrame> received = new LinkedBlockingQueue<>();
-    private final BlockingQueue<String> disconnected = new LinkedBlockingQueue<>();
-    private final FrameReceiver member = new FrameReceiver() {
-        @Override
-        public void onFrame(InboundFrame frame) {
-            received.add(frame);
-        }
-
-        @Override
-        public void onDisconnected(String peer) {
-            disconnected.add(peer);
-        }
-    };
-
-    private PeerConnections openConnections(String self, String clusterId, int port) throws IOException {
-        PeerConnections connections = PeerConnections.open(
-                new PeerConnections.Settings(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
-                        Optional.of("127.0.0.1"),
-                        self,
-                        () -> clusterId,
-                        new PeerConnections.Limits(
-                                80 << 20, 64L << 20, RECEIVE_BYTES_MAX, receiveTimeout, HANDSHAKES_MAX),
-                        Optional.empty()),
-                new PeerConnections.Timing(10, 20, 500));
-        open.add(connections);
-        return connections;
-    }
-
-    private PeerConnections receiver() throws IOException {
-        return receiver(0);
-    }
-
-    /** Opens broker "b", which knows "a", "c" and "d" as members but cannot connect to them. */
-    private PeerConnections receiver(int port) throws IOException {
-        PeerConnections connections = openConnections("b", CLUSTER, port);
-        connections.addPeer("a", 1, at(1));
-        connections.addPeer("c", 3, at(1));
-        connections.addPeer("d", 4, at(1));
-        connections.register(GROUP, member);
-        return connections;
+    private TestPeer broker(int id) throws IOException {
+        TestPeer peer = new TestPeer(id, timeout, receiveTimeout, Optional.empty());
+        open.add(peer);
+        return peer;
     }
 
     @AfterEach
-    void closeAll() {
-        open.forEach(PeerConnections::close);
-    }
-
-    private static boolean send(PeerConnections from, byte[]... pieces) {
-        return from.send(
-                "b", GROUP, () -> List.of(pieces).stream().map(ByteBuffer::wrap).toList());
-    }
-
-    private static void await(BooleanSupplier condition) {
-        while (!condition.getAsBoolean()) {
-            Thread.onSpinWait(); // bounded by the test timeout
+    void closeAll() throws IOException {
+        for (TestPeer peer : open) {
+            peer.close();
         }
     }
 
-    private static InetSocketAddress at(int port) {
-        return InetSocketAddress.createUnresolved("127.0.0.1", port);
-    }
-
-    private InboundFrame next() throws InterruptedException {
-        InboundFrame next = received.poll(60, TimeUnit.SECONDS);
-        assertThat(next).isNotNull();
-        return next;
-    }
-
     @Test
-    void peerExitIsDetectedImmediately() throws Exception {
-        PeerConnections sender = openConnections("a", CLUSTER, 0);
-        sender.addPeer("b", 2, at(receiver().port()));
-        await(() -> send(sender, new byte[0]));
-        next();
-        assertThat(disconnected).isEmpty();
-        sender.close();
-        assertThat(disconnected.poll(60, TimeUnit.SECONDS)).isEqualTo("a");
+    void exitIsDetectedImmediatelyAndARestartIsAccepted() throws Exception {
+        timeout = Duration.ofHours(1);
+        TestPeer receiver = broker(2);
+        for (int run = 0; run < 2; run++) {
+            TestPeer sender = broker(1);
+            try (Socket introduction = connect(sender, new Handshake(CLUSTER, receiver.id(), 1))) {
+                awaitClosed(introduction); // A broker connects back at once, but otherwise only on a tick.
+            }
+            sender.connect(receiver);
+            await(() -> sender.send(2));
+            receiver.received.take();
+            assertThat(receiver.unreachable).isEmpty();
+            sender.close();
+            assertThat(receiver.unreachable.take()).isOne();
+            assertThat(receiver.send(1)).isFalse();
+        }
     }
 
     /** A host that loses power does not close its connections. */
     @Test
     void newConnectionFromAPeerReplacesTheOldOne() throws Exception {
-        int port = receiver().port();
-        try (Socket stale = connectWithHandshake(port);
-                Socket next = connectWithHandshake(port)) {
-            assertThat(stale.getInputStream().read()).as("end of stream").isEqualTo(-1);
-            assertThat(disconnected).isEmpty();
-            next.shutdownOutput();
-            assertThat(disconnected.poll(60, TimeUnit.SECONDS)).isEqualTo("a");
+        TestPeer receiver = broker(2);
+        try (Socket stale = connectWithHandshake(receiver);
+                Socket next = connectWithHandshake(receiver)) {
+            awaitClosed(stale);
+            awaitHandled(next, receiver);
         }
     }
 
     @Test
     void connectionWithoutHandshakeIsClosed() throws Exception {
         receiveTimeout = Duration.ofMillis(100);
-        try (Socket silent =
-                new Socket(InetAddress.getLoopbackAddress(), receiver().port())) {
+        try (Socket silent = new Socket(
+                InetAddress.getLoopbackAddress(), broker(2).connections.port())) {
             assertThat(silent.getInputStream().read()).isEqualTo(-1);
         }
     }
 
-    /** Connects as peer "a" and completes the handshake. */
-    private static Socket connectWithHandshake(int port) throws IOException {
-        Socket socket = connectAs("a", port);
-        assertThat(socket.getInputStream().read()).as("acknowledgement").isZero();
+    /** Connects to broker 2 as broker 1, which accepts no connections, and completes the handshake. */
+    private static Socket connectWithHandshake(TestPeer to) throws IOException {
+        Socket socket = connect(to, new Handshake(CLUSTER, id(1, 1), 2));
+        assertThat(readHeartbeat(socket).bootId()).isEqualTo(to.id().bootId());
         return socket;
     }
 
-    private static Socket connectAs(String peer, int port) throws IOException {
-        Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
-        byte[] handshake = new Handshake(CLUSTER, peer, "b").toFrame().array();
-        write(socket, handshake.length, handshake);
+    private static Socket connect(TestPeer to, Handshake handshake) throws IOException {
+        Socket socket = new Socket(InetAddress.getLoopbackAddress(), to.connections.port());
+        write(socket, handshake);
         return socket;
-    }
-
-    private static void write(Socket socket, int declaredLength, byte[] bytes) throws IOException {
-        socket.getOutputStream()
-                .write(ByteBuffer.allocate(Integer.BYTES + bytes.length)
-                        .putInt(declaredLength)
-                        .put(bytes)
-                        .array());
     }
 
     private static void writeFrame(Socket socket, int messageBytes) throws IOException {
-        ByteBuffer frame =
-                ByteBuffer.allocate(12 + messageBytes).putLong(GROUP.topicId()).putInt(GROUP.partition());
-        write(socket, frame.capacity(), frame.array());
+        write(socket, new FrameHeader(1, 2, 0, GROUP), messageBytes);
     }
 
     /** Returns when the receiver has handled all earlier frames. */
-    private static void ping(Socket socket) throws IOException {
-        write(socket, 0, new byte[0]);
-        assertThat(socket.getInputStream().read()).isZero();
-    }
-
-    @Test
-    void handshakeFromANonMemberIsRejected() throws Exception {
-        PeerConnections receiver = receiver();
-        try (Socket stranger = connectAs("z", receiver.port())) {
-            assertThat(stranger.getInputStream().read()).isEqualTo(-1);
-        }
-        assertThat(receiver.rejections().connections()).isEqualTo(1);
-    }
-
-    @Test
-    void connectionOfARemovedMemberIsClosed() throws Exception {
-        PeerConnections receiver = receiver();
-        try (Socket socket = connectWithHandshake(receiver.port())) {
-            receiver.removePeer("a");
-            assertThat(socket.getInputStream().read()).isEqualTo(-1);
-        }
+    private static void awaitHandled(Socket socket, TestPeer to) throws IOException, InterruptedException {
+        BlockingQueue<InboundFrame> markers = new LinkedBlockingQueue<>();
+        to.connections.register(GroupKey.NOT_RUNNING, markers::add);
+        write(socket, new FrameHeader(1, 2, 0, new GroupKey(99, 0)), 0);
+        markers.take().release();
     }
 
     @Test
     void largeFrameBeforeTheHandshakeClosesTheConnection() throws Exception {
-        try (Socket socket =
-                new Socket(InetAddress.getLoopbackAddress(), receiver().port())) {
+        try (Socket socket = new Socket(
+                InetAddress.getLoopbackAddress(), broker(2).connections.port())) {
             write(socket, InboundConnection.HANDSHAKE_BYTES_MAX + 1, new byte[0]);
             assertThat(socket.getInputStream().read()).isEqualTo(-1);
         }
@@ -199,28 +126,28 @@ class PeerConnectionsTest {
 
     @Test
     void declaredLengthReservesNoMemory() throws Exception {
-        PeerConnections receiver = receiver();
-        try (Socket socket = connectWithHandshake(receiver.port())) {
+        TestPeer receiver = broker(2);
+        try (Socket socket = connectWithHandshake(receiver)) {
             write(socket, 80 << 20, new byte[100]);
-            await(() -> receiver.receiveBufferBytes() > 0);
-            assertThat(receiver.receiveBufferBytes()).isLessThan(1_000);
+            await(() -> receiver.connections.receiveBufferBytes() > 0);
+            assertThat(receiver.connections.receiveBufferBytes()).isLessThan(1_000);
         }
-        await(() -> receiver.receiveBufferBytes() == 0);
+        await(() -> receiver.connections.receiveBufferBytes() == 0);
     }
 
     @Test
     void silentConnectionsDoNotLockOutAPeer() throws Exception {
-        PeerConnections receiver = receiver();
+        TestPeer receiver = broker(2);
         List<Socket> silent = new ArrayList<>();
-        try (Socket established = connectWithHandshake(receiver.port())) {
-            for (int i = 0; i < 2 * HANDSHAKES_MAX; i++) {
-                silent.add(new Socket(InetAddress.getLoopbackAddress(), receiver.port()));
+        try (Socket established = connectWithHandshake(receiver)) {
+            for (int i = 0; i < 2 * TestPeer.HANDSHAKES_MAX; i++) {
+                silent.add(new Socket(InetAddress.getLoopbackAddress(), receiver.connections.port()));
             }
             assertThat(silent.get(0).getInputStream().read())
                     .as("the oldest is closed")
                     .isEqualTo(-1);
-            ping(established);
-            connectWithHandshake(receiver.port()).close();
+            awaitHandled(established, receiver);
+            connectWithHandshake(receiver).close();
         } finally {
             for (Socket socket : silent) {
                 socket.close();
@@ -228,52 +155,56 @@ class PeerConnectionsTest {
         }
     }
 
-    /** The sender is still running, so its followers must not start an election. */
     @Test
-    void rejectedFrameClosesTheConnectionWithoutReportingAnExit() throws Exception {
-        PeerConnections receiver = receiver();
-        try (Socket socket = connectWithHandshake(receiver.port())) {
+    void rejectedFrameClosesTheConnectionUnlessItWasRelayed() throws Exception {
+        TestPeer receiver = broker(2);
+        try (Socket socket = connectWithHandshake(receiver)) {
+            write(socket, new FrameHeader(3, 2, 1, GROUP), 3);
+            receiver.received.take().reject("too short");
             writeFrame(socket, 3);
-            next().reject("too short");
-            assertThat(socket.getInputStream().read()).isEqualTo(-1);
+            receiver.received.take().reject("too short");
+            awaitClosed(socket);
         }
-        try (Socket socket = connectWithHandshake(receiver.port())) {
-            ping(socket);
-            assertThat(disconnected).isEmpty();
+        assertThat(receiver.connections.rejections().messages()).isEqualTo(2);
+    }
+
+    @Test
+    void directFrameInAnotherBrokersNameClosesTheConnection() throws Exception {
+        TestPeer receiver = broker(2);
+        try (Socket socket = connectWithHandshake(receiver)) {
+            write(socket, new FrameHeader(3, 2, 0, GROUP), 3);
+            awaitClosed(socket);
         }
-        assertThat(receiver.rejections().messages()).isEqualTo(1);
+        assertThat(receiver.received).isEmpty();
     }
 
     @Test
     void framesForAStalledMemberAreBounded() throws Exception {
-        PeerConnections receiver = receiver();
-        try (Socket socket = connectWithHandshake(receiver.port())) {
+        TestPeer receiver = broker(2);
+        try (Socket socket = connectWithHandshake(receiver)) {
             for (int i = 0; i < 20; i++) {
                 writeFrame(socket, 1 << 20);
             }
-            ping(socket);
-            assertThat(received).as("half of the limit").hasSize(16);
-            assertThat(receiver.framesDropped()).isEqualTo(4);
+            awaitHandled(socket, receiver);
+            assertThat(receiver.received).as("half of the limit").hasSize(16);
+            assertThat(receiver.connections.framesDropped()).isEqualTo(4);
 
-            next().release();
+            receiver.received.take().release();
             writeFrame(socket, 1 << 20);
-            ping(socket);
-            assertThat(received).hasSize(16);
+            awaitHandled(socket, receiver);
+            assertThat(receiver.received).hasSize(16);
 
-            receiver.unregister(GROUP, member);
-            next().release();
-            assertThat(receiver.receiveBufferBytes()).isZero();
+            receiver.connections.unregister(GROUP, receiver);
+            receiver.received.take().release();
+            assertThat(receiver.connections.receiveBufferBytes()).isZero();
         }
     }
 
     @Test
     void framesArriveIntactAndInOrderPerSender() throws Exception {
-        PeerConnections sender = openConnections("a", CLUSTER, 0);
-        sender.addPeer("b", 2, at(receiver().port()));
-        await(() -> send(sender, new byte[0]));
-        assertThat(next())
-                .extracting(InboundFrame::peer, InboundFrame::brokerId)
-                .containsExactly("a", 1);
+        TestPeer sender = broker(1);
+        TestPeer receiver = broker(2);
+        sender.connect(receiver);
 
         int senders = 4;
         int each = 200;
@@ -285,7 +216,7 @@ class PeerConnectionsTest {
                 for (int number = 0; number < each; number++) {
                     byte[] body = new byte[number % 50 == 0 ? 700_000 : random.nextInt(2_000)];
                     java.util.Arrays.fill(body, (byte) number);
-                    assertThat(send(sender, new byte[] {(byte) senderId, (byte) number}, body))
+                    assertThat(sender.send(2, new byte[] {(byte) senderId, (byte) number}, body))
                             .isTrue();
                 }
             }));
@@ -293,7 +224,7 @@ class PeerConnectionsTest {
         threads.forEach(Thread::start);
         int[] expected = new int[senders];
         for (int i = 0; i < senders * each; i++) {
-            ByteBuffer frame = next().bytes();
+            ByteBuffer frame = receiver.received.take().bytes();
             int senderId = frame.get(0);
             assertThat(frame.get(1)).isEqualTo((byte) expected[senderId]);
             for (int at = 2; at < frame.limit(); at++) {
@@ -310,66 +241,98 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void brokenConnectionIsReopened() throws Exception {
-        PeerConnections sender = openConnections("a", CLUSTER, 0);
-        PeerConnections first = receiver();
-        int port = first.port();
-        sender.addPeer("b", 2, at(port));
-        await(() -> send(sender, new byte[] {1}));
-        next();
+    void brokenConnectionIsReopenedWithANewEpoch() throws Exception {
+        TestPeer sender = broker(1);
+        TestPeer receiver = broker(2);
+        sender.connect(receiver);
+        long epoch = sender.routeTo(2).epoch();
+        receiver.closeInboundConnections();
+        await(() -> sender.connections.routes().values().stream().anyMatch(route -> route.epoch() > epoch));
+        assertThat(sender.send(2, new byte[] {3})).isTrue();
+        assertThat(receiver.received.take().bytes()).isEqualTo(ByteBuffer.wrap(new byte[] {3}));
+    }
 
-        first.close();
-        await(() -> !send(sender, new byte[] {2}));
-        received.clear();
-        await(() -> {
-            try {
-                receiver(port);
-                return true;
-            } catch (IOException stillTaken) {
-                return false;
+    @Test
+    void handshakeForAnotherClusterOrBrokerOrWithADuplicateIdIsRejected() throws Exception {
+        TestPeer sender = broker(1);
+        TestPeer receiver = broker(2);
+        sender.connect(receiver);
+        long epoch = receiver.routeTo(1).epoch();
+        List<Handshake> invalid = List.of(
+                new Handshake("another cluster", id(3, 1), 2),
+                new Handshake(CLUSTER, id(3, 1), 5), // for a broker that used this address earlier
+                new Handshake(CLUSTER, id(2, 1), 2),
+                new Handshake(CLUSTER, id(1, 1), 2));
+        for (Handshake handshake : invalid) {
+            try (Socket socket = connect(receiver, handshake)) {
+                assertThat(socket.getInputStream().read()).as("%s", handshake).isEqualTo(-1);
             }
-        });
-        await(() -> send(sender, new byte[] {3}));
-        assertThat(next().bytes()).isEqualTo(ByteBuffer.wrap(new byte[] {3}));
-    }
-
-    @Test
-    void handshakeForAnotherClusterOrBrokerIsRejected() throws Exception {
-        int port = receiver().port();
-        PeerConnections otherCluster = openConnections("c", "another cluster", 0);
-        otherCluster.addPeer("b", 2, at(port));
-        PeerConnections misaddressed = openConnections("d", CLUSTER, 0);
-        misaddressed.addPeer("e", 5, at(port)); // a broker that used this address earlier
-        PeerConnections validPeer = openConnections("a", CLUSTER, 0);
-        validPeer.addPeer("b", 2, at(port));
-        for (int i = 0; i < 10; i++) {
-            await(() -> send(validPeer, new byte[] {1})); // gives the others time to try connecting
-            assertThat(next().peer()).isEqualTo("a");
         }
-        assertThat(send(otherCluster, new byte[] {1})).isFalse();
-        assertThat(misaddressed.send("e", GROUP, List::of)).isFalse();
+        assertThat(receiver.connections.rejections().connections()).isEqualTo(invalid.size());
+        assertThat(sender.send(2)).isTrue();
+        receiver.received.take();
+        assertThat(receiver.routeTo(1).epoch()).isEqualTo(epoch);
     }
 
     @Test
-    void connectionToPeerThatStopsReadingIsClosed() throws Exception {
+    void connectionToPeerThatStopsRespondingIsReplaced() throws Exception {
+        timeout = Duration.ofMillis(400);
         try (ServerSocket unresponsive = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            PeerConnections sender = openConnections("a", CLUSTER, 0);
-            sender.addPeer("b", 2, at(unresponsive.getLocalPort()));
-            Socket socket = unresponsive.accept();
-            socket.getOutputStream().write(0); // accept the handshake
-            await(() -> send(sender, new byte[] {1}));
-            byte[] payload = new byte[100_000];
-            await(() -> !send(sender, payload));
-            socket.close();
+            broker(1).connections.addPeer(id(2, unresponsive.getLocalPort()));
+            try (Socket socket = unresponsive.accept()) {
+                socket.getOutputStream()
+                        .write(new Heartbeat(2, Payload.EMPTY, Set.of(), List.of())
+                                .toFrame()
+                                .array());
+                awaitClosed(socket);
+            }
+            unresponsive.accept().close();
         }
     }
 
     @Test
-    void removedPeerHasNoConnection() throws Exception {
-        PeerConnections sender = openConnections("a", CLUSTER, 0);
-        sender.addPeer("b", 2, at(receiver().port()));
-        await(() -> send(sender, new byte[] {1}));
-        sender.removePeer("b");
-        assertThat(send(sender, new byte[] {2})).isFalse();
+    void framesAreRelayedWhileALinkIsBlocked() throws Exception {
+        timeout = SHORT_TIMEOUT;
+        TestPeer one = broker(1);
+        TestPeer two = broker(2);
+        TestPeer relay = broker(3);
+        one.connect(relay);
+        two.connect(relay);
+        one.awaitRoute(two, two); // They learn of each other from the third broker.
+        two.awaitRoute(one, one);
+
+        two.throttle(1, 0);
+        one.awaitRoute(two, relay);
+        two.awaitRoute(one, relay);
+        assertThat(one.send(2, new byte[] {7})).isTrue();
+        assertThat(two.received.take())
+                .extracting(InboundFrame::brokerId, InboundFrame::bytes)
+                .containsExactly(1, ByteBuffer.wrap(new byte[] {7}));
+        assertThat(two.send(1)).isTrue();
+        assertThat(one.received.take().brokerId()).isEqualTo(2);
+        assertThat(relay.received).isEmpty();
+
+        two.unthrottle(1);
+        one.awaitRoute(two, two);
+        two.awaitRoute(one, one);
+        assertThat(open).allSatisfy(peer -> assertThat(peer.unreachable).isEmpty());
+    }
+
+    @Test
+    void slowFrameAndFullQueueDoNotAffectLiveness() throws Exception {
+        timeout = SHORT_TIMEOUT;
+        TestPeer sender = broker(1);
+        TestPeer receiver = broker(2);
+        sender.connect(receiver);
+        receiver.throttle(1, 100);
+        byte[] large = new byte[150 * (int) timeout.toMillis()]; // takes at least 1.5 timeouts
+        await(() -> !sender.send(2, large));
+        assertThat(sender.connections.framesDropped()).isOne();
+        assertThat(sender.connections.send(2, new GroupKey(0, 0), List.of()))
+                .as("the metadata group has its own limit")
+                .isTrue();
+
+        await(() -> !receiver.received.isEmpty() || !receiver.unreachable.isEmpty());
+        assertThat(open).allSatisfy(peer -> assertThat(peer.unreachable).isEmpty());
     }
 }

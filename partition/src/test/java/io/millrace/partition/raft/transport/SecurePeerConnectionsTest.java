@@ -1,8 +1,12 @@
 package io.millrace.partition.raft.transport;
 
+import static io.millrace.partition.raft.transport.PeerFixtures.CLUSTER;
+import static io.millrace.partition.raft.transport.PeerFixtures.GROUP;
+import static io.millrace.partition.raft.transport.PeerFixtures.await;
+import static io.millrace.partition.raft.transport.PeerFixtures.id;
+import static io.millrace.partition.raft.transport.PeerFixtures.write;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.CertificateIdentity;
 import io.millrace.protocol.security.CertifiedKey;
@@ -13,7 +17,6 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.security.cert.X509Certificate;
@@ -24,10 +27,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Random;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
@@ -37,19 +36,15 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Tests peer connections with mutual TLS. Member "a" is broker 1, and "b" is broker 2. */
+/** Tests peer connections with mutual TLS. Broker 1 sends, and broker 2 receives. */
 @Timeout(120)
 class SecurePeerConnectionsTest {
-    private static final GroupKey GROUP = new GroupKey(17, 3);
-    private static final String CLUSTER = "a cluster";
     private static final CertificateAuthority CA = CertificateAuthority.create("ours", Duration.ofDays(2));
     private static final Instant FROM =
             CA.certifiedKey().certificate().getNotBefore().toInstant();
     private static final Instant UNTIL = FROM.plus(Duration.ofDays(1));
 
-    private final List<PeerConnections> open = new ArrayList<>();
-    private final BlockingQueue<InboundFrame> received = new LinkedBlockingQueue<>();
-    private final BlockingQueue<String> disconnected = new LinkedBlockingQueue<>();
+    private final List<TestPeer> open = new ArrayList<>();
     private Duration receiveTimeout = Duration.ofMinutes(5);
 
     /** Trusts every certificate of {@link #CA}, so that only the transport checks the broker id. */
@@ -87,72 +82,30 @@ class SecurePeerConnectionsTest {
             }
         }
 
-        Socket connect(PeerConnections to) throws IOException {
-            return context.getSocketFactory().createSocket(InetAddress.getLoopbackAddress(), to.port());
+        Socket connect(TestPeer to) throws IOException {
+            return context.getSocketFactory().createSocket(InetAddress.getLoopbackAddress(), to.connections.port());
         }
     }
 
-    private PeerConnections open(String self, PeerTls tls) throws IOException {
-        PeerConnections connections = PeerConnections.open(
-                new PeerConnections.Settings(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                        Optional.empty(),
-                        self,
-                        () -> CLUSTER,
-                        new PeerConnections.Limits(80 << 20, 64L << 20, 32 << 20, receiveTimeout, 16),
-                        Optional.of(tls)),
-                new PeerConnections.Timing(10, 200, 60_000));
-        open.add(connections);
-        return connections;
-    }
-
-    private PeerConnections receiver(PeerTls tls) throws IOException {
-        PeerConnections receiver = open("b", tls);
-        receiver.addPeer("a", 1, InetSocketAddress.createUnresolved("127.0.0.1", 1));
-        receiver.register(GROUP, new FrameReceiver() {
-            @Override
-            public void onFrame(InboundFrame frame) {
-                received.add(frame);
-            }
-
-            @Override
-            public void onDisconnected(String peer) {
-                disconnected.add(peer);
-            }
-        });
-        return receiver;
-    }
-
-    private PeerConnections senderTo(PeerConnections receiver) throws IOException {
-        PeerConnections sender = open("a", TestTls.ofBroker(1));
-        sender.addPeer("b", 2, InetSocketAddress.createUnresolved("127.0.0.1", receiver.port()));
-        return sender;
+    private TestPeer open(int brokerId, PeerTls tls) throws IOException {
+        TestPeer peer = new TestPeer(brokerId, TestPeer.LONG_TIMEOUT, receiveTimeout, Optional.of(tls));
+        open.add(peer);
+        return peer;
     }
 
     @AfterEach
-    void closeAll() {
-        open.forEach(PeerConnections::close);
-    }
-
-    private static void await(BooleanSupplier condition) {
-        while (!condition.getAsBoolean()) {
-            LockSupport.parkNanos(1_000_000); // bounded by the test timeout
+    void closeAll() throws IOException {
+        for (TestPeer peer : open) {
+            peer.close();
         }
     }
 
-    /** Sends the handshake of member "a" and a frame, and returns whether the handshake is acknowledged. */
-    private static boolean isAcceptedAsA(Socket socket) {
-        ByteBuffer handshake = new Handshake(CLUSTER, "a", "b").toFrame();
+    /** Sends the handshake of broker 1 and a frame, and returns whether the handshake is acknowledged. */
+    private static boolean isAcceptedAsBroker1(Socket socket) {
         try {
-            socket.getOutputStream()
-                    .write(ByteBuffer.allocate(handshake.remaining() + 20)
-                            .putInt(handshake.remaining())
-                            .put(handshake)
-                            .putInt(12)
-                            .putLong(GROUP.topicId())
-                            .putInt(GROUP.partition())
-                            .array());
-            return socket.getInputStream().read() == 0;
+            write(socket, new Handshake(CLUSTER, id(1, 1), 2));
+            write(socket, new FrameHeader(1, 2, 0, GROUP), 0);
+            return socket.getInputStream().read() == 0; // the first byte of a heartbeat
         } catch (IOException refused) {
             return false;
         }
@@ -160,70 +113,70 @@ class SecurePeerConnectionsTest {
 
     @Test
     void framesArriveIntactAndAnExitIsDetected() throws Exception {
-        PeerConnections sender = senderTo(receiver(TestTls.ofBroker(2)));
-        await(() -> sender.isConnected("b"));
+        TestPeer sender = open(1, TestTls.ofBroker(1));
+        TestPeer receiver = open(2, TestTls.ofBroker(2));
+        sender.connect(receiver);
         Random random = new Random(1);
         List<byte[]> sent = new ArrayList<>();
         for (int bytes : List.of(0, 1, 16_384, 700_000, 3, 131_072)) {
             byte[] body = new byte[bytes];
             random.nextBytes(body);
             sent.add(body);
-            assertThat(sender.send("b", GROUP, () -> List.of(ByteBuffer.wrap(body))))
-                    .isTrue();
+            assertThat(sender.send(2, body)).isTrue();
         }
         for (byte[] body : sent) {
-            InboundFrame frame = received.take();
+            InboundFrame frame = receiver.received.take();
             assertThat(frame.brokerId()).isEqualTo(1);
             assertThat(frame.bytes()).isEqualTo(ByteBuffer.wrap(body));
         }
-        assertThat(disconnected).isEmpty();
+        assertThat(receiver.unreachable).isEmpty();
         sender.close();
-        assertThat(disconnected.take()).isEqualTo("a");
+        assertThat(receiver.unreachable.take()).isOne();
     }
 
     @Test
     void onlyTheMembersOwnCertificateIsAccepted() throws Exception {
-        PeerConnections receiver = receiver(TestTls.ofBroker(2));
+        TestPeer receiver = open(2, TestTls.ofBroker(2));
         CertificateAuthority sameName = CertificateAuthority.create("ours", Duration.ofDays(2));
         try (Socket member = TestTls.ofBroker(1).connect(receiver)) {
-            assertThat(isAcceptedAsA(member)).isTrue();
-            received.take();
+            assertThat(isAcceptedAsBroker1(member)).isTrue();
+            receiver.received.take();
 
             List<Socket> impostors = List.of(
-                    new Socket(InetAddress.getLoopbackAddress(), receiver.port()),
+                    new Socket(InetAddress.getLoopbackAddress(), receiver.connections.port()),
                     TestTls.ofBroker(3).connect(receiver),
                     TestTls.of(CA.issueClient("1", FROM, UNTIL)).connect(receiver),
                     TestTls.of(sameName.issueBroker(1, List.of("localhost"), FROM, UNTIL))
                             .connect(receiver));
             for (Socket impostor : impostors) {
                 try (impostor) {
-                    assertThat(isAcceptedAsA(impostor)).isFalse();
+                    assertThat(isAcceptedAsBroker1(impostor)).isFalse();
                 }
             }
-            await(() -> receiver.rejections().connections() == impostors.size());
+            await(() -> receiver.connections.rejections().connections() == impostors.size());
 
-            member.getOutputStream().write(new byte[Integer.BYTES]);
-            assertThat(member.getInputStream().read())
-                    .as("the member's connection still acknowledges a ping")
-                    .isZero();
-            assertThat(received).isEmpty();
-            assertThat(disconnected).isEmpty();
+            write(member, new FrameHeader(1, 2, 0, GROUP), 5);
+            assertThat(receiver.received.take().bytes().remaining())
+                    .as("the next frame is the member's")
+                    .isEqualTo(5);
         }
     }
 
     @Test
     void nothingIsSentToAReceiverWithAnotherBrokersCertificate() throws Exception {
-        PeerConnections sender = senderTo(receiver(TestTls.ofBroker(3)));
-        await(() -> sender.rejections().connections() >= 2);
-        assertThat(sender.send("b", GROUP, List::of)).isFalse();
-        assertThat(disconnected).as("the receiver saw no handshake of a").isEmpty();
+        TestPeer sender = open(1, TestTls.ofBroker(1));
+        TestPeer receiver = open(2, TestTls.ofBroker(3));
+        sender.connections.addPeer(receiver.id());
+        await(() -> sender.connections.rejections().connections() >= 2);
+        assertThat(sender.send(2)).isFalse();
+        assertThat(receiver.connections.routes()).isEmpty();
     }
 
     @Test
     void stalledTlsHandshakeIsClosed() throws Exception {
         receiveTimeout = Duration.ofMillis(100);
-        PeerConnections receiver = receiver(TestTls.ofBroker(2));
-        try (Socket stalled = new Socket(InetAddress.getLoopbackAddress(), receiver.port())) {
+        TestPeer receiver = open(2, TestTls.ofBroker(2));
+        try (Socket stalled = new Socket(InetAddress.getLoopbackAddress(), receiver.connections.port())) {
             stalled.getOutputStream().write(new byte[] {22, 3, 3, 1, 0, 1});
             assertThat(stalled.getInputStream().read()).isEqualTo(-1);
         }

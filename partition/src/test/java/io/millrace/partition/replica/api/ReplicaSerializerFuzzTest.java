@@ -14,7 +14,7 @@ import org.junit.jupiter.api.AfterAll;
 
 class ReplicaSerializerFuzzTest {
     private static final List<String> MANIFESTS =
-            List.of("P O p ph f2 fa o2 s t rt rtn c rc rp2 rp3 rs rf ro2 rn rr rl ru rd ri rx".split(" ", -1));
+            List.of("O p ph f2 fa o2 s t rt rtn c rc rp2 rp3 rs rf ro2 rn rr rl ru rd ri rx".split(" ", -1));
     private static final ActorTestKit KIT = ActorTestKit.create("fuzz", ReplicaGroup.CONFIG);
     private static final ReplicaSerializer SERIALIZER =
             new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(KIT.system()));
@@ -35,7 +35,7 @@ class ReplicaSerializerFuzzTest {
             Object message = SERIALIZER.fromBinary(Arrays.copyOfRange(input, 1, input.length), manifest);
             assertThat(SERIALIZER.manifest(message)).isIn(MANIFESTS);
         } catch (NotSerializableException rejected) {
-            // Artery drops the message.
+            // The receiver drops the message.
         }
     }
 }

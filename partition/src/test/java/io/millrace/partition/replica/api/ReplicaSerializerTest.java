@@ -14,18 +14,9 @@ import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.ReadOutcome;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
-import io.millrace.partition.raft.snapshot.CompactedLogId;
-import io.millrace.partition.raft.snapshot.SnapshotId;
 import io.millrace.partition.replica.ReplicaGroup;
 import java.io.NotSerializableException;
 import java.nio.ByteBuffer;
@@ -55,61 +46,14 @@ class ReplicaSerializerTest {
         kit.shutdownTestKit();
     }
 
-    private static List<Message> raftMessages() {
-        NodeId one = new NodeId(1);
-        NodeId two = new NodeId(2);
-        LogPosition position = new LogPosition(Long.MAX_VALUE - 5, 3);
-        SnapshotId snapshot = new SnapshotId(position, 170_000, -9);
-        return List.of(
-                new Message.PreVoteRequest(one, two, 4, position),
-                new Message.PreVoteResponse(one, two, 4, true),
-                new Message.VoteRequest(one, two, 4, position),
-                new Message.VoteRequest(one, two, 4, position, true),
-                new Message.TimeoutNow(one, two, 4),
-                new Message.VoteResponse(one, two, 4, false),
-                new Message.Quiesce(one, two, 4, position),
-                new Message.Resigned(one, two, 4),
-                new Message.LeadershipProbe(one, two, 4, 9),
-                new Message.LeadershipConfirmed(one, two, 4, 9, 77),
-                new Message.RebuildRequest(one, two, 4, 77),
-                new Message.ReadIndexRequest(one, two, 4, -7),
-                new Message.ReadIndexResponse(one, two, 4, -7, new ReadOutcome.Ready(12)),
-                new Message.ReadIndexResponse(one, two, 4, -7, new ReadOutcome.Rejected(ReadOutcome.Reason.OVERLOADED)),
-                new Message.AppendRequest(
-                        one,
-                        two,
-                        4,
-                        new LogPosition(7, 2),
-                        List.of(
-                                new Entry(8, 3, EntryType.NOOP, Payload.EMPTY),
-                                new Entry(9, 4, EntryType.DATA, Payload.wrap(new byte[] {0, 1, 2, 3, 4}, 1, 3))),
-                        6),
-                new Message.AppendRequest(one, two, 4, LogPosition.ZERO, List.of(), 0),
-                new Message.InstallSnapshot(one, two, 4, snapshot, 70_000, Payload.wrap(new byte[100_000], 5, 90_000)),
-                new Message.InstallSnapshot(one, two, 4, snapshot, 170_000, Payload.EMPTY),
-                new Message.InstallSnapshot(
-                        one,
-                        two,
-                        4,
-                        snapshot.withCompactedLog(new CompactedLogId(-3, 9L << 32)),
-                        5L << 32,
-                        Payload.EMPTY),
-                new Message.SnapshotReceived(one, two, 4, snapshot, 5L << 32, 77),
-                new Message.SnapshotReceived(one, two, 4, snapshot, 70_000, 77),
-                new Message.AppendAccepted(one, two, 4, 9, -3),
-                new Message.AppendAccepted(one, two, 4, 9, -3, false),
-                new Message.AppendRejected(one, two, 4, 9, position, 77));
-    }
-
     private static PartitionReply rejected(SequenceVerdict verdict) {
         return new PartitionReply.SequenceRejected(1, new ProducerBatch(2, (short) 3, 4, 5), verdict);
     }
 
     private static List<Object> messages() {
         TestProbe<PartitionReply> replies = kit.createTestProbe();
-        TestProbe<PeerMessage> peers = kit.createTestProbe();
         Payload payload = Payload.wrap(new byte[100_000]);
-        List<Object> all = new java.util.ArrayList<>(List.of(
+        return List.of(
                 ReplicaMessage.Open.INSTANCE,
                 new PartitionCommand.Produce(1, payload, 3, replies.getRef()),
                 new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 0, true, false, replies.getRef()),
@@ -156,9 +100,7 @@ class ReplicaSerializerTest {
                 new PartitionReply.OutcomeUnknown(1),
                 new PartitionReply.DiskFull(2),
                 new PartitionReply.NotEnoughReplicas(2, 1, 3),
-                new PartitionReply.ReplicaFailed(1, "kaputt: ü")));
-        raftMessages().forEach(message -> all.add(new PeerMessage("cluster-ü", peers.getRef(), message)));
-        return all;
+                new PartitionReply.ReplicaFailed(1, "kaputt: ü"));
     }
 
     @Test
@@ -204,18 +146,16 @@ class ReplicaSerializerTest {
                 .toList();
         assertThat(String.join(" ", manifests))
                 .isEqualTo(
-                        "O p pw pi rp4 ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx P");
+                        "O p pw pi rp4 ph f2 pt dp rdp rs fa o2 s d t rt rtn c rc rp2 rp3 rf ro2 rn rr rl ru rd ri rx");
     }
 
     @Test
     void everyMessageTypeIsCovered() {
         Set<Class<?>> tested = new HashSet<>();
         messages().forEach(message -> tested.add(message.getClass()));
-        raftMessages().forEach(message -> tested.add(message.getClass()));
         Set<Class<?>> all = new HashSet<>();
         all.addAll(Arrays.asList(PartitionCommand.class.getPermittedSubclasses()));
         all.addAll(Arrays.asList(PartitionReply.class.getPermittedSubclasses()));
-        all.addAll(Arrays.asList(Message.class.getPermittedSubclasses()));
         all.remove(PartitionCommand.Local.class);
         assertThat(tested).containsAll(all);
     }

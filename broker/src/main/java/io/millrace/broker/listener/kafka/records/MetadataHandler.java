@@ -220,12 +220,21 @@ final class MetadataHandler {
                 .forEach(partition -> partition.leader().ifPresent(leader -> alive.add(leader.broker())));
         MetadataResponseData response =
                 new MetadataResponseData().setClusterId(cluster.id()).setControllerId(cluster.controllerId());
-        cluster.brokers().stream().filter(node -> alive.contains(node.id())).forEach(node -> response.brokers()
-                .add(new MetadataResponseBroker()
-                        .setNodeId(node.id())
-                        .setHost(node.host())
-                        .setPort(node.port())
-                        .setRack(node.rack())));
+        boolean inMinority = metadata.isInMinority();
+        if (inMinority && hasOnlyLeaderlessPartitions(topics)) {
+            // Clients keep asking a broker to which they are connected. After a disconnect, they try another one.
+            request.onResponseWritten(() ->
+                    request.closeConnection("this broker cannot reach a majority, and knows no leader for its topics"));
+        }
+        // A client forgets the brokers that are not listed, so a broker that may itself be cut off lists them all.
+        cluster.brokers().stream()
+                .filter(node -> inMinority || alive.contains(node.id()))
+                .forEach(node -> response.brokers()
+                        .add(new MetadataResponseBroker()
+                                .setNodeId(node.id())
+                                .setHost(node.host())
+                                .setPort(node.port())
+                                .setRack(node.rack())));
         for (Described described : topics) {
             TopicInfo topic = described.topic();
             if (topic != null) {
@@ -243,6 +252,16 @@ final class MetadataHandler {
         return data.includeClusterAuthorizedOperations()
                 ? response.setClusterAuthorizedOperations(clusterOperations(request))
                 : response;
+    }
+
+    private static boolean hasOnlyLeaderlessPartitions(List<Described> topics) {
+        List<MetadataApi.PartitionInfo> partitions = topics.stream()
+                .map(Described::topic)
+                .filter(Objects::nonNull)
+                .flatMap(topic -> topic.partitions().stream())
+                .toList();
+        return !partitions.isEmpty()
+                && partitions.stream().allMatch(partition -> partition.leader().isEmpty());
     }
 
     /**

@@ -1,0 +1,45 @@
+package io.millrace.controller.metadata;
+
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * What the metadata group has decided about the Akka cluster (decision 061). A boot id names one run of a broker.
+ *
+ * @param generation the number of times that the Akka cluster has been started; only the latest hosts the controller
+ * @param seedBootId the first member of this generation
+ * @param downedBootIds the members that were most recently downed in this generation, oldest first
+ */
+public record MemberDecisions(long generation, long seedBootId, List<Long> downedBootIds) {
+    public static final MemberDecisions NONE = new MemberDecisions(0, 0, List.of());
+
+    /** All replicas must agree on this limit, so it must never change. */
+    private static final int DOWNED_MAX = 1_024;
+
+    public MemberDecisions {
+        downedBootIds = List.copyOf(downedBootIds);
+    }
+
+    public boolean isDowned(long bootId) {
+        return downedBootIds.contains(bootId);
+    }
+
+    /**
+     * Applies a command. It has no effect if it is for an earlier generation. A downed member can down no other, so the
+     * two sides of a network partition never down each other.
+     */
+    public MemberDecisions apply(MetadataCommand.MemberChange change) {
+        if (change.generation() != generation) {
+            return this;
+        } else if (change instanceof MetadataCommand.StartGeneration start) {
+            return new MemberDecisions(generation + 1, start.seedBootId(), List.of());
+        } else if (change instanceof MetadataCommand.DownMembers down && !isDowned(down.proposerBootId())) {
+            List<Long> all = Stream.concat(downedBootIds.stream(), down.bootIds().stream())
+                    .distinct()
+                    .toList();
+            return new MemberDecisions(
+                    generation, seedBootId, all.subList(Math.max(0, all.size() - DOWNED_MAX), all.size()));
+        }
+        return this;
+    }
+}
