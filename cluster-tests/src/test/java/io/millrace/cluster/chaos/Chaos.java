@@ -2,20 +2,27 @@ package io.millrace.cluster.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.chaos.Availability.Outage;
+import io.millrace.cluster.chaos.Gaps.Gap;
 import java.io.IOException;
-import java.nio.file.Files;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.file.Path;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.EnumMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntFunction;
 import java.util.stream.DoubleStream;
+import java.util.stream.IntStream;
 
 /** A chaos run on a cluster of three brokers under load. */
 final class Chaos implements AutoCloseable {
@@ -29,7 +36,13 @@ final class Chaos implements AutoCloseable {
      */
     private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
 
-    private static final double NOTABLE_GAP_MILLIS = 3_000;
+    /** A gap counts as unavailability if it exceeds a producer's send interval by this much. */
+    private static final double GAP_MILLIS_MIN = 250;
+
+    private static final int OUTAGES_LISTED = 5;
+    /** How long before an outage a fault may have ended to be listed with it. */
+    private static final long LOOKBACK_NANOS = TimeUnit.SECONDS.toNanos(15);
+
     private static final long RESTART_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The start or end of a fault. */
@@ -49,12 +62,17 @@ final class Chaos implements AutoCloseable {
     /** Present after the start of a run with queues. */
     private volatile Optional<QueueLoad> queueLoad = Optional.empty();
 
+    private final ProxiedCluster proxied;
     private final NetworkProxy network;
     private final ProcessCluster cluster;
     /** Present in a secure run. */
     private final Optional<Path> caFile;
-    /** The four ports on which each broker listens, without the proxy. */
-    private final List<List<Integer>> boundPorts = new ArrayList<>();
+
+    private final Availability availability = new Availability(BROKERS);
+    /** The brokers that have opened their HTTP port since they were last killed. A broker's own restart is ignored. */
+    private final Set<Integer> started = new HashSet<>();
+    /** The brokers whose current process is paused. */
+    private final Set<Integer> paused = new HashSet<>();
 
     /** The number of active faults that keep each broker killed or paused. */
     private final int[] kills = new int[BROKERS + 1];
@@ -83,38 +101,15 @@ final class Chaos implements AutoCloseable {
         this.partitions = partitions;
         this.consumers = consumers;
         this.seed = seed;
-        int[] ports = ProcessCluster.freePorts(2 * BROKERS);
-        int[] bindPorts = Arrays.copyOfRange(ports, 0, BROKERS);
-        int[] bindReplicationPorts = Arrays.copyOfRange(ports, BROKERS, ports.length);
-        this.network = new NetworkProxy(bindPorts);
-        int[] replicationPorts = new int[BROKERS];
-        for (int id = 1; id <= BROKERS; id++) {
-            replicationPorts[id - 1] = network.open(id, bindReplicationPorts[id - 1]);
-        }
-        IntFunction<String> settings = id ->
-                """
-                millrace.cluster { port = %d, bind-port = %d, replication-port = %d, bind-replication-port = %d }
-                millrace.security.tls.reload-interval = 1 s
-                akka.remote.artery.advanced.tcp.outbound-client-hostname = "%s"
-                """
-                        .formatted(
-                                network.portOf(id),
-                                bindPorts[id - 1],
-                                replicationPorts[id - 1],
-                                bindReplicationPorts[id - 1],
-                                NetworkProxy.hostOf(id));
-        this.cluster = secure
-                ? ProcessCluster.secure(directory, BROKERS, settings)
-                : new ProcessCluster(directory, BROKERS, settings);
+        this.proxied =
+                new ProxiedCluster(directory, BROKERS, secure, id -> "millrace.security.tls.reload-interval = 1 s");
+        this.network = proxied.network();
+        this.cluster = proxied.brokers();
         // Fast TLS needs C2. In a short run at a low rate, as in CI, compiling costs more than it saves.
         if (secure && !System.getenv().getOrDefault("MILLRACE_JAVA_OPTS", "").contains("TieredStopAtLevel")) {
             cluster.useOptimizingCompiler();
         }
         this.caFile = secure ? Optional.of(cluster.security().caFile()) : Optional.empty();
-        for (int id = 1; id <= BROKERS; id++) {
-            boundPorts.add(List.of(
-                    cluster.clientPort(id), cluster.httpPort(id), bindPorts[id - 1], bindReplicationPorts[id - 1]));
-        }
         this.members = new GroupMembers(directory, cluster.addresses(), caFile, seed);
         this.kafkaClients = new KafkaClients(directory, cluster.addresses(), caFile);
     }
@@ -122,11 +117,13 @@ final class Chaos implements AutoCloseable {
     /**
      * Runs the fault plan and returns whether all checks passed.
      *
+     * @param gapMillisMax the longest allowed outage; see {@link Availability}
      * @param kafka whether Kafka's clients also produce and consume
      * @param transactions whether transactional clients also run
      * @param queues whether a share group, delayed messages and a route also run
      */
-    boolean run(int recordsPerSecond, long millis, boolean kafka, boolean transactions, boolean queues)
+    boolean run(
+            int recordsPerSecond, long millis, long gapMillisMax, boolean kafka, boolean transactions, boolean queues)
             throws Exception {
         log("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
@@ -156,7 +153,11 @@ final class Chaos implements AutoCloseable {
             if (caFile.isPresent()) {
                 // Before the first fault, because a broker that restarts would read the new files without a reload.
                 load.awaitAcknowledged(1);
-                CertificateRotation.run(cluster, boundPorts);
+                CertificateRotation.run(
+                        cluster,
+                        IntStream.rangeClosed(1, BROKERS)
+                                .mapToObj(proxied::boundPorts)
+                                .toList());
                 log("rotated the certificates of all brokers; new handshakes on all ports show the new serial numbers");
                 startNanos = System.nanoTime(); // the fault plan starts now
             }
@@ -167,6 +168,7 @@ final class Chaos implements AutoCloseable {
                 } else {
                     end(step.fault());
                 }
+                observe();
             }
             superviseUntil(millis);
             long faultsOverNanos = System.nanoTime();
@@ -176,7 +178,12 @@ final class Chaos implements AutoCloseable {
                 transfers.get().stopFaultsAndInput();
             }
             queueLoad.ifPresent(QueueLoad::stopInput);
-            awaitRecovery(load); // this also ends every gap that a fault caused
+            double outageMillis;
+            try {
+                awaitRecovery(load); // this also ends every gap that a fault caused
+            } finally {
+                outageMillis = reportAvailability(load, GAP_MILLIS_MIN + 1e3 * partitions / recordsPerSecond);
+            }
             load.stop();
             awaitAgreement();
             if (consumers > 0) {
@@ -192,7 +199,14 @@ final class Chaos implements AutoCloseable {
             if (queues) {
                 queueLoad.get().finish().forEach(problem -> problems.add("QUEUES: " + problem));
             }
-            return report(load, faultsOverNanos, problems);
+            boolean passed = report(load, faultsOverNanos, problems);
+            if (outageMillis > gapMillisMax) {
+                System.out.printf(
+                        "VERDICT: BROKEN, unavailable for %.1f s with a connected majority; --max-gap is %d s%n",
+                        outageMillis / 1e3, gapMillisMax / 1_000);
+                return false;
+            }
+            return passed;
         }
     }
 
@@ -224,13 +238,15 @@ final class Chaos implements AutoCloseable {
             case KILL -> {
                 if (kills[broker]++ == 0 && cluster.process(broker).isPresent()) {
                     cluster.kill(broker);
+                    started.remove(broker);
                 }
             }
             case PAUSE -> {
                 pauses[broker]++;
                 cluster.pause(broker);
+                paused.add(broker);
             }
-            case PARTITION, ONE_WAY -> forLinks(fault, network::cut);
+            case PARTITION, ONE_WAY, LINK, LINK_ONE_WAY -> forLinks(fault, network::cut);
         }
     }
 
@@ -240,18 +256,21 @@ final class Chaos implements AutoCloseable {
             case KILL -> {
                 if (--kills[broker] == 0) {
                     cluster.start(broker);
+                    paused.remove(broker);
                 }
             }
             case PAUSE -> {
                 if (--pauses[broker] == 0) {
                     cluster.resume(broker); // no effect if the broker was killed in the meantime
+                    paused.remove(broker);
                 }
             }
-            case PARTITION, ONE_WAY -> forLinks(fault, (from, to) -> network.heal(from, to, fault.breaksConnections()));
+            case PARTITION, ONE_WAY, LINK, LINK_ONE_WAY ->
+                forLinks(fault, (from, to) -> network.heal(from, to, fault.breaksConnections()));
         }
         completed.add(new CompletedFault(
                 fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
-        log("over: " + fault.kind() + " broker " + broker);
+        log("over: " + fault);
     }
 
     private interface LinkChange {
@@ -259,19 +278,34 @@ final class Chaos implements AutoCloseable {
     }
 
     private static void forLinks(Fault fault, LinkChange change) {
-        for (int inside : fault.brokers()) {
-            for (int outside = 1; outside <= BROKERS; outside++) {
-                if (!fault.brokers().contains(outside)) {
-                    change.of(inside, outside);
-                    if (fault.kind() == Fault.Kind.PARTITION) {
-                        change.of(outside, inside);
-                    }
+        for (int from = 1; from <= BROKERS; from++) {
+            for (int to = 1; to <= BROKERS; to++) {
+                if (from != to && fault.cuts(from, to)) {
+                    change.of(from, to);
                 }
             }
         }
     }
 
     // Supervision
+
+    /** Records which brokers are running and connected. Readiness is ignored, because it would hide a stalled join. */
+    private void observe() {
+        for (int broker = 1; broker <= BROKERS; broker++) {
+            if (kills[broker] == 0 && !started.contains(broker)) {
+                try (Socket probe = new Socket()) {
+                    probe.connect(
+                            new InetSocketAddress(InetAddress.getLoopbackAddress(), cluster.httpPort(broker)), 100);
+                    started.add(broker);
+                } catch (IOException e) {
+                    // The port is not open yet.
+                }
+            }
+        }
+        Set<Integer> running = new HashSet<>(started);
+        running.removeAll(paused);
+        availability.observe(System.nanoTime(), running, network::isCut);
+    }
 
     private void superviseUntil(long millis) throws IOException, InterruptedException {
         while (elapsedMillis() < millis) {
@@ -288,6 +322,7 @@ final class Chaos implements AutoCloseable {
 
     /** Restarts any broker that has exited on its own, as a process supervisor would. */
     private void supervise() throws IOException {
+        observe();
         for (int broker = 1; broker <= BROKERS; broker++) {
             Optional<Process> process = cluster.process(broker);
             if (kills[broker] > 0 || process.isEmpty() || process.get().isAlive()) {
@@ -300,6 +335,7 @@ final class Chaos implements AutoCloseable {
             } else if (System.nanoTime() - exitedNanos[broker] > RESTART_AFTER_NANOS) {
                 exitedNanos[broker] = 0;
                 cluster.start(broker);
+                paused.remove(broker);
             }
         }
     }
@@ -375,30 +411,25 @@ final class Chaos implements AutoCloseable {
                 found.problems().forEach(problem -> log("  " + problem));
             }
         }
-        load.gapsAtLeast(NOTABLE_GAP_MILLIS, startNanos, faultsOverNanos)
-                .forEach((partition, gaps) -> gaps.forEach(gap -> System.out.printf(
-                        "%8.1f s  partition %d acknowledged nothing for %.0f ms%n",
-                        (gap.fromNanos() - startNanos) / 1e9, partition, gap.millis())));
         System.out.println();
-        System.out.printf("%-10s %6s %18s %18s%n", "fault", "count", "gap p50, ms", "gap max, ms");
+        System.out.printf("%-12s %6s %18s %18s%n", "fault", "count", "gap p50, ms", "gap max, ms");
         Map<Fault.Kind, List<Double>> gaps = new EnumMap<>(Fault.Kind.class);
         for (CompletedFault each : completed) {
             gaps.computeIfAbsent(each.fault().kind(), kind -> new ArrayList<>())
                     .add(load.longestGapMillis(each.beginNanos(), each.endNanos() + GRACE_PERIOD_NANOS));
         }
         gaps.forEach((kind, all) -> System.out.printf(
-                "%-10s %6d %18.0f %18.0f%n", kind, all.size(), percentile(all, 0.5), percentile(all, 1)));
+                "%-12s %6d %18.0f %18.0f%n", kind, all.size(), percentile(all, 0.5), percentile(all, 1)));
         System.out.println(
                 "(a gap is the longest time in which some partition acknowledged nothing, during or shortly after"
                         + " the fault; overlapping faults share it)");
         System.out.printf(
                 "longest gap overall            %10.0f ms%n", load.longestGapMillis(startNanos, faultsOverNanos));
-        System.out.printf("restarts after removal         %10d%n", countRestartsAfterRemoval());
         System.out.printf("unexpected exits               %10s%n", exits.isEmpty() ? "none" : exits);
         System.out.printf("sent                           %10d%n", load.sent());
         System.out.printf("acknowledged                   %10d%n", load.acknowledged());
         System.out.printf(
-                "failed sends                   %10s%n", load.failures().isEmpty() ? "none" : load.failures());
+                "failed sends, by error code    %10s%n", load.failures().isEmpty() ? "none" : load.failures());
         System.out.printf("read back                      %10d%n", records);
         System.out.printf("read but not acknowledged      %10d%n", unacknowledged);
         System.out.printf("duplicates                     %10d%n", duplicates);
@@ -427,15 +458,49 @@ final class Chaos implements AutoCloseable {
         return sorted[(int) Math.ceil(share * sorted.length) - 1];
     }
 
-    /** Returns how many times a broker restarted because the cluster had removed it. */
-    private long countRestartsAfterRemoval() throws IOException {
-        long count = 0;
-        for (int broker = 1; broker <= BROKERS; broker++) {
-            try (var lines = Files.lines(cluster.outputOf(broker))) {
-                count += lines.filter(line -> line.contains("; restarting in ")).count();
+    /** Prints the outages and the restarts, and returns the length of the longest outage in ms. */
+    private double reportAvailability(Load load, double gapMillisMin) {
+        Gap run = new Gap(startNanos, System.nanoTime());
+        List<Outage> outages = availability.outages(load.gapsAtLeast(gapMillisMin, startNanos, run.untilNanos()));
+        double longest = outages.isEmpty() ? 0 : outages.get(0).gap().millis();
+        double majorityMillis =
+                availability.withMajority(run).stream().mapToDouble(Gap::millis).sum();
+        System.out.printf(
+                "%nunavailable while a majority was running and connected: %.1f s of %.1f s, longest gap %.1f s%n",
+                Availability.totalMillis(outages) / 1e3, majorityMillis / 1e3, longest / 1e3);
+        System.out.printf("(some partition acknowledged nothing; gaps under %.0f ms are ignored)%n", gapMillisMin);
+        List<Outage> remaining = new ArrayList<>(outages);
+        for (int i = 0; i < OUTAGES_LISTED && !remaining.isEmpty(); i++) {
+            Gap gap = remaining.get(0).gap();
+            List<Outage> concurrent = remaining.stream()
+                    .filter(other -> other.gap().overlaps(gap.fromNanos(), gap.untilNanos()))
+                    .toList();
+            remaining.removeAll(concurrent);
+            System.out.printf(
+                    "  %s  %.1f s, partitions %s (longest first)%n",
+                    wallClock(gap.fromNanos(), gap.untilNanos()),
+                    gap.millis() / 1e3,
+                    concurrent.stream().map(Outage::partition).distinct().toList());
+            for (CompletedFault each : completed) {
+                if (gap.overlaps(each.beginNanos(), each.endNanos() + LOOKBACK_NANOS)) {
+                    System.out.println("      " + wallClock(each.beginNanos(), each.endNanos()) + "  " + each.fault());
+                }
             }
         }
-        return count;
+        for (int broker = 1; broker <= BROKERS; broker++) {
+            long restarts = cluster.log(broker)
+                    .lines()
+                    .filter(line -> line.contains("; restarting in "))
+                    .count();
+            System.out.printf("self-restarts of broker %d      %10d%n", broker, restarts);
+        }
+        return longest;
+    }
+
+    /** Formats a period with times as in the brokers' logs. */
+    private static String wallClock(long fromNanos, long untilNanos) {
+        LocalTime origin = LocalTime.now(ZoneId.systemDefault()).minusNanos(System.nanoTime());
+        return "%1$tT.%1$tL to %2$tT.%2$tL".formatted(origin.plusNanos(fromNanos), origin.plusNanos(untilNanos));
     }
 
     @Override
@@ -444,7 +509,6 @@ final class Chaos implements AutoCloseable {
         kafkaClients.close();
         transfers.ifPresent(Transfers::close);
         queueLoad.ifPresent(QueueLoad::close);
-        cluster.close();
-        network.close();
+        proxied.close();
     }
 }

@@ -18,12 +18,16 @@ final class ChaosMain {
     private static final String USAGE =
             """
             Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N] [--kafka] [--secure]
-                             [--transactions] [--queues]
+                             [--transactions] [--queues] [--max-gap SECONDS]
                    bin/chaos --failovers N [--rate N]
 
             Runs three broker processes on loopback, under load. The first form kills, pauses and
-            partitions them at random (for 10 minutes by default) and then verifies all records. The second
-            form kills a partition's leader N times and measures how long no record is acknowledged.
+            partitions them and cuts single links at random (for 10 minutes by default), and then verifies all records.
+            The second form kills a partition's leader N times and measures how long no record is acknowledged.
+
+            The first form also reports the time unavailable while a majority was running and connected. A broker is
+            running unless the run has killed or paused it. After a kill, it is running once its HTTP port is open.
+            A majority is connected if no link between its brokers is cut in either direction.
 
               --seed N       seed for the fault schedule, printed at the start (default: random)
               --secure       use TLS and a user with ACLs, and rotate all broker certificates under load
@@ -31,6 +35,7 @@ final class ChaosMain {
               --transactions also run transfers between accounts, in workers that are killed and paused;
                              with --kafka, also Kafka's TransactionalMessageCopier and StreamsEosTest
               --queues       also run a share group with key order, delayed messages and a route
+              --max-gap N    fail if such a gap lasts longer than N seconds (default: no limit)
               --keep         keep logs and data even if all checks pass
               --consumers N  also run, kill and restart N consumers of one group, on 12 partitions
                              (default: no consumers and 3 partitions)
@@ -40,6 +45,7 @@ final class ChaosMain {
     private long millis = 600_000;
     private long seed = new Random().nextLong() & 0xFFFF_FFFFL;
     private int recordsPerSecond = 1_000;
+    private long gapMillisMax = Long.MAX_VALUE;
     private int failovers;
     private int consumers;
     private boolean keep;
@@ -93,6 +99,7 @@ final class ChaosMain {
             switch (option) {
                 case "--minutes" -> millis = value * 60_000;
                 case "--seconds" -> millis = value * 1_000;
+                case "--max-gap" -> gapMillisMax = value * 1_000;
                 case "--seed" -> seed = value;
                 case "--rate" -> recordsPerSecond = Math.toIntExact(value);
                 case "--consumers" -> consumers = Math.toIntExact(value);
@@ -108,9 +115,9 @@ final class ChaosMain {
             return 0;
         }
         parse(arguments);
-        if ((secure || kafka || transactions || queues) && failovers > 0) {
+        if ((secure || kafka || transactions || queues || gapMillisMax != Long.MAX_VALUE) && failovers > 0) {
             throw new IllegalArgumentException(
-                    "--secure, --kafka, --transactions and --queues cannot be combined with --failovers");
+                    "--secure, --kafka, --transactions, --queues and --max-gap cannot be combined with --failovers");
         }
         Path directory = null;
         boolean passed = false;
@@ -140,13 +147,14 @@ final class ChaosMain {
 
     private boolean chaos(Path directory) throws Exception {
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds "
-                + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : "")
+                + millis / 1_000 + " --seed " + seed + " --rate " + recordsPerSecond
+                + (consumers > 0 ? " --consumers " + consumers : "")
                 + (kafka ? " --kafka" : "") + (secure ? " --secure" : "") + (transactions ? " --transactions" : "")
                 + (queues ? " --queues" : ""));
         int partitions = consumers > 0 ? 12 : 3;
         try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed, secure)) {
             closeOnExit(run);
-            return run.run(recordsPerSecond, millis, kafka, transactions, queues);
+            return run.run(recordsPerSecond, millis, gapMillisMax, kafka, transactions, queues);
         }
     }
 

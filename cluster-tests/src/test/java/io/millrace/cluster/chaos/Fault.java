@@ -6,7 +6,7 @@ import java.util.List;
  * A fault with a start time and a duration.
  *
  * @param beginMillis the time since the start of the run
- * @param brokers the affected broker for KILL and PAUSE; the brokers isolated from all others for PARTITION and ONE_WAY
+ * @param brokers the affected broker, or the two ends of the link for LINK and LINK_ONE_WAY
  * @param breaksConnections whether healing resets the connections and drops data in flight, instead of delivering it
  *     late
  */
@@ -18,12 +18,27 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
         PAUSE,
         /** A network partition in both directions. */
         PARTITION,
-        /** A partition that blocks only the connections opened by the affected brokers. */
-        ONE_WAY
+        /** A partition that blocks only the traffic from the affected broker. */
+        ONE_WAY,
+        /** A cut between two brokers in both directions. */
+        LINK,
+        /** A cut that blocks only the traffic from the first broker to the second. */
+        LINK_ONE_WAY
     }
 
     int broker() {
         return brokers.get(0);
+    }
+
+    /** Returns whether this fault blocks the traffic from one broker to a different one. */
+    boolean cuts(int from, int to) {
+        return switch (kind) {
+            case KILL, PAUSE -> false;
+            case PARTITION -> from == broker() || to == broker();
+            case ONE_WAY -> from == broker();
+            case LINK -> brokers.containsAll(List.of(from, to));
+            case LINK_ONE_WAY -> brokers.equals(List.of(from, to));
+        };
     }
 
     long endMillis() {
@@ -32,7 +47,7 @@ record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> bro
 
     @Override
     public String toString() {
-        return kind + " broker " + broker() + " for " + durationMillis + " ms"
-                + (breaksConnections ? ", connections reset at the end" : "");
+        return kind + " broker " + broker() + (brokers.size() > 1 ? " to " + brokers.get(1) : "") + " for "
+                + durationMillis + " ms" + (breaksConnections ? ", connections reset at the end" : "");
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.cluster.chaos;
 
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Random;
 
@@ -15,6 +16,8 @@ final class FaultPlan {
     private static final long INTERVAL_MILLIS_MAX = 14_000;
     private static final long DURATION_MILLIS_MIN = 1_000;
     private static final long DURATION_MILLIS_MAX = 15_000;
+    /** The limit for a link cut and for the time between two. A stall until the cut ends must stand out. */
+    private static final long LINK_MILLIS_MAX = 50_000;
 
     private FaultPlan() {}
 
@@ -26,12 +29,27 @@ final class FaultPlan {
      */
     static List<Fault> of(long seed, int brokers, long millis) {
         Random random = new Random(seed);
+        List<Fault> plan = brokerFaults(random, brokers, millis);
+        boolean oneWay = random.nextBoolean();
+        for (long at = random.nextLong(FIRST_MILLIS, LINK_MILLIS_MAX); at < millis; oneWay = !oneWay) {
+            int from = 1 + random.nextInt(brokers);
+            int to = 1 + (from + random.nextInt(brokers - 1)) % brokers;
+            long duration = Math.min(millis - at, random.nextLong(DURATION_MILLIS_MIN, LINK_MILLIS_MAX));
+            Fault.Kind kind = oneWay ? Fault.Kind.LINK_ONE_WAY : Fault.Kind.LINK;
+            plan.add(new Fault(kind, at, duration, List.of(from, to), random.nextBoolean()));
+            at += duration + random.nextLong(INTERVAL_MILLIS_MAX, LINK_MILLIS_MAX);
+        }
+        plan.sort(Comparator.comparingLong(Fault::beginMillis));
+        return plan;
+    }
+
+    private static List<Fault> brokerFaults(Random random, int brokers, long millis) {
         List<Fault> plan = new ArrayList<>();
         List<Fault.Kind> kinds = new ArrayList<>();
         long at = FIRST_MILLIS;
         while (true) {
             if (kinds.isEmpty()) { // use every kind once before repeating any
-                kinds.addAll(List.of(Fault.Kind.values()));
+                kinds.addAll(List.of(Fault.Kind.KILL, Fault.Kind.PAUSE, Fault.Kind.PARTITION, Fault.Kind.ONE_WAY));
                 Collections.shuffle(kinds, random);
             }
             long duration = DURATION_MILLIS_MIN + random.nextLong(DURATION_MILLIS_MAX - DURATION_MILLIS_MIN);

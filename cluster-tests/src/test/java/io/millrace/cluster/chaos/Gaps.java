@@ -2,6 +2,7 @@ package io.millrace.cluster.chaos;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The periods in which one producer received no acknowledgment. Times come from {@link System#nanoTime}. */
 final class Gaps {
@@ -33,9 +34,9 @@ final class Gaps {
         lastNanos = Math.max(lastNanos, nowNanos);
     }
 
-    /** Returns the gaps of at least the given length that overlap the interval. */
+    /** Returns the gaps of at least the given length that overlap the interval, including one that has not ended. */
     synchronized List<Gap> atLeast(double millis, long beginNanos, long endNanos) {
-        return gaps.stream()
+        return Stream.concat(gaps.stream(), Stream.of(new Gap(lastNanos, endNanos)))
                 .filter(gap -> gap.millis() >= millis && gap.overlaps(beginNanos, endNanos))
                 .toList();
     }

@@ -3,22 +3,23 @@ package io.millrace.cluster.chaos;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 
 /**
  * A simulated network between brokers 1 to n. Each broker port has a proxy to which the other brokers connect. A link
- * consists of the connections from one broker to another, and each link can be cut separately.
+ * carries all traffic from one broker to another, on connections opened by either. Each link can be cut separately.
  *
  * <p>The proxy identifies a broker by its source loopback address ({@link #hostOf}), which Linux provides without
- * configuration. While a link is cut, its connections stay open but carry no data, as on a network that drops packets.
- * When it is healed, pending data is delivered late, or dropped if the connections are reset.
+ * configuration. A cut link holds back data, closes and refusals, as a network that drops packets does. When it is
+ * healed, pending data is delivered late, or dropped if the connections are reset. Unlike on a real network, a TCP
+ * connect succeeds during a cut, and the opposite direction keeps flowing because the proxy acknowledges its packets.
  */
 final class NetworkProxy implements Closeable {
     private static final int HOST_BASE = 10;
@@ -28,34 +29,33 @@ final class NetworkProxy implements Closeable {
     private final Link[][] links;
     private volatile boolean closed;
 
-    /**
-     * Opens one proxy port per broker.
-     *
-     * @param targetPorts the ports on which the brokers listen, starting with broker 1
-     */
-    NetworkProxy(int... targetPorts) throws IOException {
-        int size = targetPorts.length;
+    NetworkProxy(int size) {
         links = new Link[size][size];
         for (int from = 0; from < size; from++) {
             for (int to = 0; to < size; to++) {
                 links[from][to] = new Link();
             }
         }
-        for (int broker = 1; broker <= size; broker++) {
-            open(broker, targetPorts[broker - 1]);
-        }
     }
 
     /**
-     * Opens a proxy for another port of a broker. It uses the same links.
+     * Opens one proxy port per broker.
      *
-     * @return the port to which other brokers connect
+     * @param targetPorts the ports on which the brokers listen, starting with broker 1
+     * @return the ports to which other brokers connect, which ascend with the broker id
      */
-    int open(int broker, int targetPort) throws IOException {
-        ServerSocket listener = new ServerSocket(0, 128, InetAddress.getLoopbackAddress());
-        listeners.add(listener);
-        daemon("door-" + broker, () -> acceptLoop(listener, broker, targetPort));
-        return listener.getLocalPort();
+    int[] open(int... targetPorts) throws IOException {
+        List<ServerSocket> opened = new ArrayList<>();
+        while (opened.size() < targetPorts.length) {
+            opened.add(new ServerSocket(0, 128, InetAddress.getLoopbackAddress()));
+        }
+        opened.sort(Comparator.comparingInt(ServerSocket::getLocalPort));
+        listeners.addAll(opened);
+        for (int i = 0; i < targetPorts.length; i++) {
+            int broker = i + 1;
+            daemon("accept-" + broker, () -> acceptLoop(opened.get(broker - 1), broker, targetPorts[broker - 1]));
+        }
+        return opened.stream().mapToInt(ServerSocket::getLocalPort).toArray();
     }
 
     /** Returns the source address from which a broker must connect. */
@@ -63,9 +63,8 @@ final class NetworkProxy implements Closeable {
         return "127.0.0." + (HOST_BASE + broker);
     }
 
-    /** Returns the first proxy port of a broker. */
-    int portOf(int broker) {
-        return listeners.get(broker - 1).getLocalPort();
+    boolean isCut(int from, int to) {
+        return link(from, to).isCut();
     }
 
     void cut(int from, int to) {
@@ -90,7 +89,7 @@ final class NetworkProxy implements Closeable {
                     caller.close(); // not one of our brokers
                     continue;
                 }
-                daemon("link-" + from + "-" + to, () -> connect(link(from, to), caller, targetPort));
+                daemon("link-" + from + "-" + to, () -> connect(link(from, to), link(to, from), caller, targetPort));
             } catch (IOException e) {
                 if (!closed) {
                     throw new UncheckedIOException(e);
@@ -99,41 +98,47 @@ final class NetworkProxy implements Closeable {
         }
     }
 
-    private static void connect(Link link, Socket caller, int targetPort) {
+    private static void connect(Link forward, Link back, Socket caller, int targetPort) {
         Socket target = new Socket();
-        link.register(caller, target);
+        forward.register(target);
+        back.register(caller);
         try {
-            link.awaitHealed();
+            forward.awaitHealed();
             caller.setTcpNoDelay(true);
             target.setTcpNoDelay(true);
             target.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), targetPort));
-            daemon("back", () -> pump(link, target, caller));
-            pump(link, caller, target);
+            Thread responses = daemon("back", () -> pump(back, forward, target, caller));
+            pump(forward, back, caller, target);
+            responses.join();
         } catch (IOException | InterruptedException e) {
-            link.closeBoth(caller, target); // the target is not listening, so close the caller's connection
+            // The target is not listening.
+        } finally {
+            back.closeWhenHealed(caller);
+            forward.closeWhenHealed(target);
         }
     }
 
-    private static void pump(Link link, Socket source, Socket sink) {
+    private static void pump(Link forward, Link back, Socket source, Socket sink) {
         try {
             byte[] buffer = new byte[BUFFER_BYTES];
             InputStream in = source.getInputStream();
-            OutputStream out = sink.getOutputStream();
             for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
-                link.awaitHealed();
-                out.write(buffer, 0, read);
+                forward.awaitHealed();
+                sink.getOutputStream().write(buffer, 0, read);
             }
-        } catch (IOException | InterruptedException e) {
-            // Treated as end of stream.
-        } finally {
-            link.closeBoth(source, sink);
+            forward.awaitHealed();
+            sink.shutdownOutput();
+        } catch (IOException e) {
+            forward.closeWhenHealed(sink);
+            back.closeWhenHealed(source);
         }
     }
 
-    private static void daemon(String name, Runnable work) {
+    private static Thread daemon(String name, Runnable work) {
         Thread thread = new Thread(work, name);
         thread.setDaemon(true);
         thread.start();
+        return thread;
     }
 
     @Override
@@ -144,13 +149,16 @@ final class NetworkProxy implements Closeable {
         }
         for (Link[] from : links) {
             for (Link link : from) {
-                link.heal(true);
+                do {
+                    link.heal(true);
+                } while (link.isCut());
             }
         }
     }
 
-    /** The connections from one broker to another. */
+    /** The traffic from one broker to another. */
     private static final class Link {
+        /** The sockets to which this link delivers. */
         private final List<Socket> sockets = new ArrayList<>();
         /** The number of active faults that cut this link. */
         private int cuts;
@@ -161,29 +169,35 @@ final class NetworkProxy implements Closeable {
 
         synchronized void heal(boolean breakConnections) {
             cuts = Math.max(0, cuts - 1);
-            if (breakConnections) {
+            if (breakConnections && cuts == 0) {
                 List.copyOf(sockets).forEach(Link::closeQuietly);
                 sockets.clear();
             }
             notifyAll();
         }
 
-        synchronized void awaitHealed() throws InterruptedException {
-            while (cuts > 0) {
-                wait();
+        synchronized boolean isCut() {
+            return cuts > 0;
+        }
+
+        synchronized void awaitHealed() {
+            try {
+                while (cuts > 0) {
+                    wait();
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
             }
         }
 
-        synchronized void register(Socket one, Socket other) {
-            sockets.add(one);
-            sockets.add(other);
+        synchronized void register(Socket socket) {
+            sockets.add(socket);
         }
 
-        synchronized void closeBoth(Socket one, Socket other) {
-            closeQuietly(one);
-            closeQuietly(other);
-            sockets.remove(one);
-            sockets.remove(other);
+        synchronized void closeWhenHealed(Socket socket) {
+            awaitHealed();
+            closeQuietly(socket);
+            sockets.remove(socket);
         }
 
         private static void closeQuietly(Socket socket) {

@@ -14,7 +14,8 @@ import org.junit.jupiter.api.Test;
 
 class NetworkProxyTest {
     private final ServerSocket second = new ServerSocket(0, 8, InetAddress.getLoopbackAddress());
-    private final NetworkProxy network = new NetworkProxy(1, second.getLocalPort(), 1);
+    private final NetworkProxy network = new NetworkProxy(3);
+    private final int[] ports = network.open(1, second.getLocalPort(), 1);
 
     NetworkProxyTest() throws IOException {}
 
@@ -27,7 +28,7 @@ class NetworkProxyTest {
     private Socket connectToSecondAs(int broker) throws IOException {
         Socket socket = new Socket();
         socket.bind(new InetSocketAddress(NetworkProxy.hostOf(broker), 0));
-        socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), network.portOf(2)));
+        socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), ports[1]));
         return socket;
     }
 
@@ -44,12 +45,35 @@ class NetworkProxyTest {
             first.getOutputStream().write(2);
             third.getOutputStream().write(3);
             assertThat(thirdAtSecond.getInputStream().read()).isEqualTo(3);
-            firstAtSecond.setSoTimeout(100);
-            assertThatThrownBy(() -> firstAtSecond.getInputStream().read()).isInstanceOf(SocketTimeoutException.class);
+            assertSilent(firstAtSecond);
 
             network.heal(1, 2, false);
-            firstAtSecond.setSoTimeout(0);
             assertThat(firstAtSecond.getInputStream().read()).isEqualTo(2);
+        }
+    }
+
+    private static void assertSilent(Socket socket) throws IOException {
+        socket.setSoTimeout(100);
+        assertThatThrownBy(() -> socket.getInputStream().read()).isInstanceOf(SocketTimeoutException.class);
+        socket.setSoTimeout(0);
+    }
+
+    @Test
+    void oneWayCutHoldsBackResponsesAndCloses() throws IOException {
+        try (Socket first = connectToSecondAs(1)) {
+            try (Socket firstAtSecond = second.accept()) {
+                network.cut(2, 1);
+                first.getOutputStream().write(1);
+                assertThat(firstAtSecond.getInputStream().read()).isEqualTo(1);
+                firstAtSecond.getOutputStream().write(2);
+                assertSilent(first);
+                network.heal(2, 1, false);
+                assertThat(first.getInputStream().read()).isEqualTo(2);
+                network.cut(2, 1);
+            }
+            assertSilent(first);
+            network.heal(2, 1, false);
+            assertThat(first.getInputStream().read()).isEqualTo(-1);
         }
     }
 
@@ -65,9 +89,12 @@ class NetworkProxyTest {
     }
 
     @Test
-    void connectionToStoppedBrokerIsClosed() throws IOException {
+    void connectionToStoppedBrokerIsClosedAfterTheCut() throws IOException {
         second.close();
+        network.cut(2, 1);
         try (Socket first = connectToSecondAs(1)) {
+            assertSilent(first);
+            network.heal(2, 1, false);
             assertThat(first.getInputStream().read()).isEqualTo(-1);
         }
     }

@@ -6,9 +6,11 @@
  * FaultPlan       derives the schedule of faults from a seed
  * Chaos           executes it: kills, pauses, partitions and restarts brokers
  * NetworkProxy    a proxy in front of each broker, used to partition the network
+ * ProxiedCluster  a cluster behind that proxy, which other tests can also use
  * Load            runs one producer per partition and records every acknowledgment
  * Audit           reads everything back and detects lost, duplicated, changed or reordered records
  * Gaps            records the periods without acknowledgments
+ * Availability    finds the parts of those periods in which a majority was running and connected
  * GroupMembers    runs the consumers of one group as processes, and kills and stops them too
  * GroupAudit      checks their logs for records that were missed, reordered or redelivered after a commit
  * Transfers       requests transfers between accounts, and reads the ledger during and after the run
@@ -17,8 +19,8 @@
  * Failovers       a separate mode that repeatedly kills the leader
  * </pre>
  *
- * <p>The verdict depends only on the data that was read back. It never depends on timing, because the machine may be
- * busy.
+ * <p>The verdict depends only on the data that was read back. It depends on timing only with {@code --max-gap},
+ * because the machine may be busy.
  */
 @NullMarked
 package io.millrace.cluster.chaos;
