@@ -2,6 +2,8 @@ package io.millrace.controller;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.sim.Rotation;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -9,10 +11,12 @@ import org.junit.jupiter.api.Test;
  * for a longer run.
  */
 class ClusterSimulationTest {
-    private static final long FIRST = Long.getLong("sim.cluster.from", 1);
-    private static final long SEEDS = Long.getLong("sim.cluster.seeds", 100);
+    private static final int ALL_SEEDS = Integer.getInteger("sim.cluster.seeds", 100);
+    private static final long FIRST = Long.getLong("sim.cluster.from", 1) + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
 
     @Test
+    @Tag("rotated")
     void noDataIsLostAndTheClusterConverges() {
         long startNanos = System.nanoTime();
         long events = 0;

@@ -3,19 +3,24 @@ package io.millrace.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.metadata.BrokerState;
+import io.millrace.partition.sim.Rotation;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ControllerSimulationTest {
-    private static final int SEEDS = 2 * Math.max(40, Integer.getInteger("sim.cluster.seeds", 100));
+    private static final int ALL_SEEDS = 2 * Math.max(40, Integer.getInteger("sim.cluster.seeds", 100));
+    private static final long FIRST = Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
     private static final int TICKS = 600;
     private static final int BROKERS = 6;
 
     @Test
+    @Tag("rotated")
     void clusterConvergesUnderRandomFaults() {
         int commands = 0;
         int stale = 0;
-        for (long seed = 0; seed < SEEDS; seed++) {
+        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
             ControllerSimulation simulation = new ControllerSimulation(seed, BROKERS);
             Random operator = new Random(seed);
             try {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.sim.MutatedSources;
 import io.millrace.partition.sim.MutatedSources.Patch;
+import io.millrace.partition.sim.Rotation;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -62,8 +63,11 @@ class MutatedClusterTest {
                     "cancelling a reassignment deletes the replicas that it created",
                     List.of(new Patch(TOPIC, "known.supersededTargets().contains(brokerId)\n", "false\n"))));
 
+    static final List<Mutant> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+
     @ParameterizedTest(name = "{0}")
-    @FieldSource("MUTANTS")
+    @FieldSource("SELECTED_MUTANTS")
+    @Tag("rotated")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(ClusterSimulation.class.getName())

@@ -136,9 +136,12 @@ public class CompactionSimulationTest {
         assertThat((String) found).isNotNull().doesNotStartWith("INTERNAL_INVARIANTS");
     }
 
+    static final List<Mutant> SELECTED_MUTANTS = Rotation.CURRENT.select(MORE_MUTANTS);
+
     @Tag("soak")
     @ParameterizedTest(name = "{0}")
-    @FieldSource("MORE_MUTANTS")
+    @FieldSource("SELECTED_MUTANTS")
+    @Tag("rotated")
     void furtherMutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         mutantIsDetected(mutant);
     }

@@ -279,9 +279,12 @@ class MutatedCoreTest {
                         .doesNotThrowAnyException()));
     }
 
+    static final List<Mutant> SELECTED_MUTANTS = Rotation.CURRENT.select(MUTANTS);
+
     @Tag("soak")
     @ParameterizedTest(name = "{0}")
-    @FieldSource("MUTANTS")
+    @FieldSource("SELECTED_MUTANTS")
+    @Tag("rotated")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         ClassLoader mutated = MutatedSources.with(mutant.patches());
         Method findViolation = mutated.loadClass(ViolationSearch.class.getName())

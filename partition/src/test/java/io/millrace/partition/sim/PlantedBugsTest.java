@@ -313,16 +313,22 @@ class PlantedBugsTest {
                 append.from(), append.to(), append.term(), previous, append.entries(), append.commitIndex());
     }
 
+    static final List<PlantedBug> SELECTED_BUGS = Rotation.CURRENT.select(BUGS);
+
     @ParameterizedTest(name = "{0}")
-    @FieldSource("BUGS")
+    @FieldSource("SELECTED_BUGS")
+    @Tag("rotated")
     void bugIsDetectedWithAllChecks(PlantedBug bug) {
         assertThat(findViolations(bug, Set.of()))
                 .as("the violations found within %s seeds", SEEDS)
                 .isNotEmpty();
     }
 
+    static final List<PlantedBug> SELECTED_NOTICEABLE_BUGS = Rotation.CURRENT.select(NOTICEABLE_BUGS);
+
     @ParameterizedTest(name = "{0}")
-    @FieldSource("NOTICEABLE_BUGS")
+    @FieldSource("SELECTED_NOTICEABLE_BUGS")
+    @Tag("rotated")
     @Tag("soak")
     void bugIsDetectedWithUserVisibleChecksOnly(PlantedBug bug) {
         assertThat(findViolations(bug, INTERNAL_PROPERTIES))

@@ -2,19 +2,23 @@ package io.millrace.partition.sim;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks that a Raft group satisfies all properties under random faults. */
 class SimulationTest {
     private static final long STEPS = 10_000;
-    private static final long SEEDS = Long.getLong("sim.seeds", 1_000);
+    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 1_000);
+    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
     private static final int THREADS = Math.min(2, Runtime.getRuntime().availableProcessors());
 
     @Test
+    @Tag("rotated")
     void everySeedSatisfiesAllPropertiesAndRecovers() throws InterruptedException {
         Long only = Long.getLong("sim.seed");
-        long first = only == null ? 1 : only;
-        long last = only == null ? SEEDS : only;
+        long first = only == null ? FIRST : only;
+        long last = only == null ? FIRST + SEEDS - 1 : only;
         long startNanos = System.nanoTime();
         Simulation simulation = new Simulation(SimulatedCluster::new, first, STEPS);
         simulation.run(last, THREADS, () -> false).ifPresent(failure -> {

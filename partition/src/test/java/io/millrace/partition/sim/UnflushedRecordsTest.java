@@ -14,7 +14,9 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("slow")
 class UnflushedRecordsTest {
-    private static final long SEEDS = Long.getLong("sim.seeds", 150) / 3;
+    private static final int ALL_SEEDS = Integer.getInteger("sim.seeds", 150) / 3;
+    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final long SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
     private static final long EVENTS = 10_000;
     private static final int THREADS = 2;
     private static final long NEVER_MICROS = 1L << 50;
@@ -54,9 +56,10 @@ class UnflushedRecordsTest {
     }
 
     @Test
+    @Tag("rotated")
     void groupKeepsRecordsLostByMinority() throws InterruptedException {
-        Simulation simulation = new Simulation(UnflushedRecordsTest::cluster, 1, EVENTS);
-        assertThat(simulation.run(SEEDS, THREADS, () -> false).map(Simulation.Failure::cause))
+        Simulation simulation = new Simulation(UnflushedRecordsTest::cluster, FIRST, EVENTS);
+        assertThat(simulation.run(FIRST + SEEDS - 1, THREADS, () -> false).map(Simulation.Failure::cause))
                 .isEmpty();
         assertThat(simulation.<Long>totals(totals -> totals.faults.toMap().getOrDefault(Fault.UNFLUSHED_LOST, 0L)))
                 .isGreaterThan(SEEDS);

@@ -3,8 +3,10 @@ package io.millrace.broker.coordinator.group.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.coordinator.group.state.SimulatedMembers.Protocol;
+import io.millrace.partition.sim.Rotation;
 import java.util.OptionalLong;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -14,15 +16,18 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class GroupSimulationTest {
     private static final int STEPS = 4_000;
-    private static final int SEEDS = Integer.getInteger("sim.groups.seeds", 200);
+    private static final int ALL_SEEDS = Integer.getInteger("sim.groups.seeds", 200);
+    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
 
     @ParameterizedTest
     @EnumSource
+    @Tag("rotated")
     void partitionsHaveOneOwnerAndOffsetsAdvanceUnderFaults(Protocol protocol) {
         int rebalances = 0;
         int failovers = 0;
         int commits = 0;
-        for (long seed = 1; seed <= SEEDS; seed++) {
+        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
             GroupSimulation simulation = new GroupSimulation(seed, InjectedBug.NONE, protocol);
             try {
                 // Kafka consumers send more messages, so they need more steps for as many rebalances.
@@ -61,7 +66,7 @@ class GroupSimulationTest {
     }
 
     private static void assertDetected(InjectedBug bug, Protocol protocol) {
-        OptionalLong found = LongStream.rangeClosed(1, 10L * SEEDS)
+        OptionalLong found = LongStream.rangeClosed(1, 10L * ALL_SEEDS)
                 .filter(seed -> violatesInvariant(seed, bug, protocol))
                 .findFirst();
 

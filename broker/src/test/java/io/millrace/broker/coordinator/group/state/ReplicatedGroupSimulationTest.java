@@ -2,21 +2,26 @@ package io.millrace.broker.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.sim.Rotation;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class ReplicatedGroupSimulationTest {
     private static final int EVENTS = 20_000;
-    private static final int SEEDS = Integer.getInteger("sim.groups.raft.seeds", 40);
+    private static final int ALL_SEEDS = Integer.getInteger("sim.groups.raft.seeds", 40);
+    private static final long FIRST = 1L + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
 
     @Test
+    @Tag("rotated")
     void partitionsHaveOneOwnerAndOffsetsAdvanceUnderBrokerFaults() {
         int rebalances = 0;
         int coordinators = 0;
         int commits = 0;
-        for (long seed = 1; seed <= SEEDS; seed++) {
+        for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
             ReplicatedGroupSimulation simulation = new ReplicatedGroupSimulation(seed, InjectedBug.NONE);
             try {
                 simulation.run(EVENTS);

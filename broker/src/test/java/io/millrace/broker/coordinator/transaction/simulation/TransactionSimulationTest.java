@@ -2,16 +2,20 @@ package io.millrace.broker.coordinator.transaction.simulation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.sim.Rotation;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 class TransactionSimulationTest {
-    private static final int FROM = Integer.getInteger("sim.transactions.from", 0);
-    private static final int SEEDS = Integer.getInteger("sim.transactions.seeds", 50);
+    private static final int ALL_SEEDS = Integer.getInteger("sim.transactions.seeds", 50);
+    private static final int FROM = Integer.getInteger("sim.transactions.from", 0) + Rotation.CURRENT.offset(ALL_SEEDS);
+    private static final int SEEDS = Rotation.CURRENT.count(ALL_SEEDS);
 
     @Test
+    @Tag("rotated")
     void transactionsAreAtomicIsolatedAndNeverHang() {
         long commits = 0;
         long aborts = 0;
