@@ -87,7 +87,7 @@
     <!-- Most tests are too short to gain from C2. With C1 alone, the default code cache of 48 MiB is too small. -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
     <!-- The fast tier. The profiles "full" and "soak" override these. -->
-    <test.excludedTags>slow</test.excludedTags>
+    <test.excludedTags>slow,soak</test.excludedTags>
     <sim.seeds>50</sim.seeds>
     <sim.cluster.seeds>10</sim.cluster.seeds>
     <sim.groups.seeds>40</sim.groups.seeds>
@@ -773,7 +773,7 @@
 
   <profiles>
     <profile>
-      <!-- Adds the tests tagged "slow" and more simulation seeds. CI runs this. -->
+      <!-- Adds the tests tagged "slow" and more simulation seeds. -->
       <id>full</id>
       <properties>
         <test.excludedTags>soak</test.excludedTags>
@@ -785,7 +785,7 @@
       </properties>
     </profile>
     <profile>
-      <!-- All tests: also the longest ones, tagged "soak", which do not fit into the time limit of CI. -->
+      <!-- All tests: also the longest ones, tagged "soak". CI rotates through its mutants and seeds. -->
       <id>soak</id>
       <properties>
         <test.excludedTags/>
