@@ -28,6 +28,14 @@ final class ProducerErrors {
                 Map.of("topic", topic, "partition", Integer.toString(partition)));
     }
 
+    static MillraceException predecessorFailed(MillraceException rejection) {
+        return new MillraceException(
+                ErrorCode.OUTCOME_UNKNOWN,
+                "The record may have been written: its response was lost, and an earlier batch of the partition"
+                        + " failed. Sending it again may duplicate it",
+                rejection.metadata());
+    }
+
     static MillraceException spansPartitions(int index, String actual, String expected) {
         return new MillraceException(
                 ErrorCode.INVALID_REQUEST,

@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
  *   <li>If a failed batch was definitely not written, neither was any batch behind it, regardless of their own
  *       outcomes. Once none of them is in flight, a new epoch starts. Those that did not fail for their own reasons are
  *       resent with new sequences.
- *   <li>If a failed batch may have been written, a batch behind it that may also have been written fails too. Resending
- *       it with a new sequence could duplicate it.
+ *   <li>If a failed batch may have been written, a batch behind it that may also have been written fails too, with
+ *       an unknown outcome. Resending it with a new sequence could duplicate it.
  * </ul>
  *
  * <p>A transaction cannot start a new epoch. It stops at the first permanent failure. After a split or a recompression,
@@ -303,6 +303,9 @@ final class SendWindow {
             }
             recordFailure(send);
             if (!definitelyNotWritten) {
+                if (send.state != State.FAILED) { // Its sequence error only reflects the failure of its predecessor.
+                    send.failure = ProducerErrors.predecessorFailed(send.failure());
+                }
                 send.state = State.COMPLETED;
             } else if (send.state != State.FAILED) {
                 resequence(send);

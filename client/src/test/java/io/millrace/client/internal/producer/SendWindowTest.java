@@ -14,6 +14,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.Transaction;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -26,6 +27,8 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class SendWindowTest {
     private final SequenceTracker sequenceTracker = new SequenceTracker();
@@ -123,6 +126,33 @@ class SendWindowTest {
         assertThat(sequenceOf(sent.get(2))).isEqualTo("1/0");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "OUT_OF_ORDER_SEQUENCE,false",
+        "OUT_OF_ORDER_SEQUENCE,true",
+        "UNKNOWN_PRODUCER,false",
+        "UNKNOWN_PRODUCER,true"
+    })
+    void possiblyWrittenSuccessorOfAnExpiredBatchReportsAnUnknownOutcome(ErrorCode rejection, boolean transactional) {
+        SequenceTracker sequences =
+                transactional ? new SequenceTracker(Transaction.getDefaultInstance()) : sequenceTracker;
+        SendWindow sends = new SendWindow(5, transactional, sequences);
+        sends.add(batch(1));
+        sends.add(batch(1));
+        BatchSend oldest = Objects.requireNonNull(sends.next());
+        BatchSend successor = Objects.requireNonNull(sends.next());
+        sequences.assignSequence(oldest.batch);
+        sequences.assignSequence(successor.batch);
+
+        sends.failed(oldest, failure(ErrorCode.NO_RESPONSE));
+        sends.failed(successor, ClientErrors.afterAttempts(failure(rejection), "", true));
+
+        assertThat(sends.pollCompleted()).isSameAs(oldest);
+        assertThat(sends.pollCompleted()).isSameAs(successor);
+        assertThat(successor.failure().errorCode()).isEqualTo(ErrorCode.OUTCOME_UNKNOWN);
+        assertThat(successor.failure().isOutcomeUnknown()).isTrue();
+    }
+
     @Test
     void unknownOutcomeStaysUnknownAfterLaterAttempts() {
         add(2);
@@ -188,7 +218,7 @@ class SendWindowTest {
     /**
      * Simulates a leader that checks sequences, behind a network that delays, drops and duplicates messages. No batch
      * may be written twice, acknowledged batches must be in the log, definitely failed ones must not, and the log must
-     * be in order.
+     * be in order. No batch may fail with a sequence error.
      */
     @Property(tries = 2_000)
     void batchesAreWrittenAtMostOnceAndInOrderUnderNetworkFaults(@ForAll long seed) {
@@ -318,7 +348,10 @@ class SendWindowTest {
             completed.add(number);
             if (done.reply() != null) {
                 acknowledged.add(number);
-            } else if (!done.failure().isOutcomeUnknown()) {
+                return;
+            }
+            assertThat(done.failure().errorCode()).isNotIn(ErrorCode.OUT_OF_ORDER_SEQUENCE, ErrorCode.UNKNOWN_PRODUCER);
+            if (!done.failure().isOutcomeUnknown()) {
                 definitelyFailed.add(number);
             }
         }
