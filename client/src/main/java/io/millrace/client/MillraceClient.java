@@ -106,6 +106,7 @@ public final class MillraceClient implements AutoCloseable {
             ClientSecurity security,
             Executor executor,
             Timers timers,
+            Timers monitorTimers,
             RandomGenerator random,
             Runnable onClose) {
         this.settings = settings;
@@ -113,7 +114,7 @@ public final class MillraceClient implements AutoCloseable {
         this.random = random;
         this.connections =
                 new ConnectionPool(channels, settings.transport(), pin, security, executor, timers, random.nextInt());
-        this.caller = new RetryingCaller(settings, connections, timers, random);
+        this.caller = new RetryingCaller(settings, connections, timers, monitorTimers, random);
         this.onClose = onClose;
     }
 
@@ -654,6 +655,7 @@ public final class MillraceClient implements AutoCloseable {
                     pin,
                     security,
                     executor,
+                    timers,
                     timers,
                     // Random is thread-safe, unlike most other generators.
                     new Random(),

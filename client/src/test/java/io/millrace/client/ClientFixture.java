@@ -24,6 +24,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class ClientFixture implements AutoCloseable {
     final FakeCluster cluster = new FakeCluster(3);
     final TestTimers timers = new TestTimers();
+    /** The timers of the periodic broker check, which runs only when a test triggers it. */
+    final TestTimers monitorTimers = new TestTimers();
+
     private final ExecutorService threads = Executors.newCachedThreadPool(ClientThreads.named("test-client"));
     private final AtomicBoolean outOfMemory = new AtomicBoolean();
     final MillraceClient client = client(Duration.ofSeconds(10));
@@ -47,9 +50,19 @@ public final class ClientFixture implements AutoCloseable {
     }
 
     private MillraceClient client(Duration attemptTimeout, Duration connectDelay, String rack) {
+        return client(cluster.bootstrap(), Duration.ofSeconds(30), attemptTimeout, connectDelay, rack);
+    }
+
+    MillraceClient clientWithoutTimeouts(String bootstrap) {
+        return client(bootstrap, Duration.ofDays(1), Duration.ofDays(1), Duration.ZERO, "");
+    }
+
+    private MillraceClient client(
+            String bootstrap, Duration timeout, Duration attemptTimeout, Duration connectDelay, String rack) {
+        monitorTimers.hold();
         ClientSettings settings = new ClientSettings(
-                HostPort.parseList(cluster.bootstrap()),
-                Duration.ofSeconds(30),
+                HostPort.parseList(bootstrap),
+                timeout,
                 attemptTimeout,
                 Duration.ofSeconds(3),
                 Duration.ofSeconds(10),
@@ -72,6 +85,7 @@ public final class ClientFixture implements AutoCloseable {
                 ClientSecurity.PLAINTEXT,
                 threads,
                 timers,
+                monitorTimers,
                 new Random(1),
                 () -> {});
     }
@@ -100,6 +114,7 @@ public final class ClientFixture implements AutoCloseable {
     public void close() {
         client.close();
         timers.close();
+        monitorTimers.close();
         threads.shutdownNow();
         cluster.close();
     }

@@ -1,6 +1,10 @@
 package io.millrace.client;
 
+import io.grpc.Metadata;
 import io.grpc.Server;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
@@ -73,6 +77,7 @@ public final class FakeBroker {
     private final ExecutorService executor = Executors.newCachedThreadPool(ClientThreads.named("fake-broker"));
     private final int port;
     private volatile @Nullable Server server;
+    private volatile boolean frozen;
 
     FakeBroker(int id, FakeCluster cluster) {
         this.id = id;
@@ -108,6 +113,11 @@ public final class FakeBroker {
         }
     }
 
+    /** Leaves all new calls without a response. */
+    void freeze() {
+        frozen = true;
+    }
+
     public void restart() {
         server = start(port);
     }
@@ -125,6 +135,13 @@ public final class FakeBroker {
         try {
             return NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), atPort))
                     .executor(executor)
+                    .intercept(new ServerInterceptor() {
+                        @Override
+                        public <ReqT, RespT> ServerCall.Listener<ReqT> interceptCall(
+                                ServerCall<ReqT, RespT> call, Metadata headers, ServerCallHandler<ReqT, RespT> next) {
+                            return frozen ? new ServerCall.Listener<>() {} : next.startCall(call, headers);
+                        }
+                    })
                     .addService(new FakeMessageService())
                     .addService(new FakeClusterService())
                     .addService(new FakeGroupService())

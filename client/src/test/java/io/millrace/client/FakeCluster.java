@@ -102,6 +102,9 @@ public final class FakeCluster implements AutoCloseable {
 
     final Set<Integer> drained = ConcurrentHashMap.newKeySet();
 
+    /** The pairs of brokers of which the first reports the second as unreachable. */
+    final Set<List<Integer>> cutLinks = ConcurrentHashMap.newKeySet();
+
     final FakeTransactionCoordinator transactions = new FakeTransactionCoordinator();
 
     private final Map<Integer, FakeBroker> brokers = new TreeMap<>();
@@ -546,7 +549,7 @@ public final class FakeCluster implements AutoCloseable {
                     .setHttpHost("127.0.0.1")
                     .setHttpPort(9191 + broker.id())
                     .setRack("rack-" + broker.id())
-                    .setAlive(broker.isRunning()));
+                    .setAlive(broker.isRunning() && !cutLinks.contains(List.of(brokerId, broker.id()))));
         }
         for (String name : names.isEmpty() ? List.copyOf(topics.keySet()) : names) {
             reply.addTopics(describe(name));

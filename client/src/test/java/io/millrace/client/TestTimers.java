@@ -67,6 +67,16 @@ public final class TestTimers implements Timers, AutoCloseable {
         held.clear();
     }
 
+    /** Runs the held tasks on the calling thread. The tasks that they schedule are held again. */
+    void runHeld() {
+        List<Runnable> due;
+        synchronized (this) {
+            due = List.copyOf(held);
+            held.clear();
+        }
+        due.forEach(Runnable::run);
+    }
+
     /** Returns the delays of all scheduled tasks, in order. */
     synchronized List<Duration> waits() {
         return List.copyOf(waits);

@@ -2,6 +2,7 @@ package io.millrace.client.internal.network;
 
 import com.google.protobuf.MessageLite;
 import io.grpc.CallOptions;
+import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
@@ -13,8 +14,11 @@ import io.millrace.client.common.ThrottleTime;
 import io.millrace.client.common.Transport;
 import io.millrace.client.internal.security.ClientSecurity;
 import io.millrace.client.internal.util.Timers;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import java.time.Duration;
@@ -91,6 +95,16 @@ public final class ConnectionPool implements AutoCloseable {
      */
     public <ReqT, RespT> CompletableFuture<RespT> call(
             HostPort address, MethodDescriptor<ReqT, RespT> method, ReqT request, Duration timeout) {
+        return call(address, method, request, timeout, true);
+    }
+
+    /** Requests metadata once. The outcome does not affect which broker receives other requests. */
+    CompletableFuture<GetMetadataResponse> probe(HostPort address, GetMetadataRequest request, Duration timeout) {
+        return call(address, ClusterServiceGrpc.getGetMetadataMethod(), request, timeout, false);
+    }
+
+    private <ReqT, RespT> CompletableFuture<RespT> call(
+            HostPort address, MethodDescriptor<ReqT, RespT> method, ReqT request, Duration timeout, boolean tracked) {
         if (closed) {
             return CompletableFuture.failedFuture(RetryingCaller.closedError());
         }
@@ -111,14 +125,18 @@ public final class ConnectionPool implements AutoCloseable {
             @Override
             public void onError(Throwable thrown) {
                 MillraceException failure = StatusTranslator.translate(thrown, address, sent.isSent());
-                recordReachability(address, connection, !failure.errorCode().isConnectionError());
+                if (tracked) {
+                    recordReachability(address, connection, !failure.errorCode().isConnectionError());
+                }
                 onSecurityFailure(connection, failure);
                 response.completeExceptionally(failure);
             }
 
             @Override
             public void onCompleted() {
-                recordReachability(address, connection, true);
+                if (tracked) {
+                    recordReachability(address, connection, true);
+                }
                 RespT complete = value;
                 if (complete == null) {
                     throw new IllegalStateException("gRPC completed a unary call without a response");
@@ -245,6 +263,23 @@ public final class ConnectionPool implements AutoCloseable {
         return connection;
     }
 
+    boolean isConnected(HostPort address) {
+        return connectionTo(address).channel.getState(false) == ConnectivityState.READY;
+    }
+
+    /** Fails all requests and streams to a broker. The next request opens a new connection. */
+    synchronized void disconnect(HostPort address) {
+        Connection connection = byAddress.get(address);
+        if (connection != null && !closed) {
+            LOG.info("Disconnecting from {}: requests are waiting, and the cluster reports a failed broker", address);
+            ManagedChannel old = connection.channel;
+            connection.channel = channelFactory.apply(address);
+            connection.produce.abort();
+            connection.fetch.abort();
+            old.shutdownNow();
+        }
+    }
+
     /** Returns whether a call to this address failed recently and none has succeeded since. */
     boolean isAvoided(HostPort address) {
         Connection connection = byAddress.get(address);
@@ -284,7 +319,7 @@ public final class ConnectionPool implements AutoCloseable {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
         closed = true;
         transports.close();
         byAddress.values().forEach(connection -> connection.channel.shutdownNow());
@@ -307,7 +342,7 @@ public final class ConnectionPool implements AutoCloseable {
     }
 
     private final class Connection {
-        final ManagedChannel channel;
+        volatile ManagedChannel channel;
         volatile @Nullable Long failedAtNanos;
         volatile boolean tlsFailureLogged;
         final StreamSlot<ProduceRequest, ProduceResponse, ?, ?> produce = new StreamSlot<>(RequestStream.Kind.PRODUCE);
@@ -325,6 +360,12 @@ public final class ConnectionPool implements AutoCloseable {
 
         StreamSlot(RequestStream.Kind<ReqT, RespT, OutT, InT> kind) {
             this.kind = kind;
+        }
+
+        synchronized void abort() {
+            if (stream != null) {
+                stream.abortOnTimeout();
+            }
         }
 
         synchronized CompletableFuture<RespT> send(

@@ -413,7 +413,8 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
                 Map.of("address", address.toString()));
     }
 
-    private void abortOnTimeout() {
+    /** Ends the stream because the broker does not respond. */
+    void abortOnTimeout() {
         MillraceException failure;
         StreamTransport<OutT> openTransport;
         synchronized (this) { // no message is sent after this block, so the reported outcome stays correct

@@ -111,6 +111,7 @@ public final class RetryingCaller implements AutoCloseable {
     private final Timers timers;
     private final RandomGenerator random;
     private final MetadataCache metadata;
+    private final BrokerMonitor monitor;
     /** For each unfinished call, the action that fails it when the client is closed. */
     private final Map<Object, Runnable> pending = new ConcurrentHashMap<>();
     /** A random offset that spreads clients across replicas. */
@@ -118,7 +119,12 @@ public final class RetryingCaller implements AutoCloseable {
 
     private volatile boolean closed;
 
-    public RetryingCaller(ClientSettings settings, ConnectionPool connections, Timers timers, RandomGenerator random) {
+    public RetryingCaller(
+            ClientSettings settings,
+            ConnectionPool connections,
+            Timers timers,
+            Timers monitorTimers,
+            RandomGenerator random) {
         this.settings = settings;
         this.connections = connections;
         this.retryPolicy = settings.retryPolicy();
@@ -126,6 +132,7 @@ public final class RetryingCaller implements AutoCloseable {
         this.random = random;
         this.replicaOffset = random.nextInt();
         this.metadata = new MetadataCache(settings.bootstrap(), settings.metadataMaxAge(), timers, this::fetchMetadata);
+        this.monitor = new BrokerMonitor(connections, metadata, monitorTimers, settings.attemptTimeout());
     }
 
     public MetadataCache metadata() {
@@ -280,9 +287,14 @@ public final class RetryingCaller implements AutoCloseable {
             List<HostPort> others = tlsFailures.containsKey(preferred) ? withoutTlsFailure() : List.of();
             HostPort address = others.isEmpty() ? preferred : connections.pick(others, lastAddress);
             lastAddress = address;
+            CompletableFuture<RespT> response = exchangeWith(address, timeout);
+            monitor.watch(address, request.idempotent(), response);
             Futures.onComplete(
-                    exchangeWith(address, timeout),
+                    response,
                     message -> runOrFail(() -> {
+                        if (message instanceof SessionStream<?, ?> session) {
+                            monitor.watch(address, request.idempotent(), session.ended());
+                        }
                         updateLeader(message);
                         result.complete(new Reply<>(message, failures, anyOutcomeUnknown));
                     }),
@@ -350,7 +362,9 @@ public final class RetryingCaller implements AutoCloseable {
                     return address.get();
                 }
             }
-            return connections.pick(metadata.addresses(), lastAddress);
+            // A broker that is cut off from the majority may be the only one that can serve the request.
+            boolean tryAll = elapsed().compareTo(settings.attemptTimeout()) > 0;
+            return connections.pick(tryAll ? metadata.addresses() : monitor.liveAddresses(), lastAddress);
         }
 
         private List<HostPort> withoutTlsFailure() {
@@ -371,6 +385,7 @@ public final class RetryingCaller implements AutoCloseable {
         private Optional<HostPort> pickReplica(List<HostPort> addresses) {
             List<HostPort> candidates = addresses.stream()
                     .filter(address -> !connections.isAvoided(address) && !address.equals(lastAddress))
+                    .filter(address -> !monitor.isSuspect(address))
                     .toList();
             return candidates.isEmpty()
                     ? Optional.empty()

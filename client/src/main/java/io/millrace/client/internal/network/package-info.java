@@ -11,7 +11,7 @@
  *
  * <p>{@code MetadataCache} may be stale. Any broker forwards a request to the leader, so the cache only saves a hop. An
  * unreachable leader is avoided for one second, and its requests go through another broker. At most one metadata
- * request per topic is in flight.
+ * request per topic is in flight. {@code BrokerMonitor} ends the attempts that wait at a frozen or isolated broker.
  *
  * <p>Produce and fetch requests use a {@code RequestStream} over the native protocol or gRPC, as
  * {@code TransportFactory} decides. All other requests use gRPC.

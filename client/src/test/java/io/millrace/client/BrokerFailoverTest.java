@@ -1,0 +1,144 @@
+package io.millrace.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.protocol.Bytes;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests of the broker monitor. No request times out, so only the monitor can move one to another broker. */
+class BrokerFailoverTest {
+    private static final ProducerRecord RECORD = ProducerRecord.of("t", Bytes.EMPTY);
+
+    private final ClientFixture fixture = new ClientFixture();
+    private final FakeCluster cluster = fixture.cluster;
+    private final MillraceClient client =
+            fixture.clientWithoutTimeouts(cluster.broker(1).address().toString());
+    private final Producer producer =
+            client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofDays(1)));
+    private final HeldProduce held = new HeldProduce();
+
+    BrokerFailoverTest() {
+        cluster.createTopic("t", 1);
+        cluster.moveLeader("t", 0, 1);
+        producer.sendSync(RECORD);
+    }
+
+    @AfterEach
+    void close() {
+        held.release();
+        client.close();
+        fixture.close();
+    }
+
+    @Test
+    void writeLeavesAnIsolatedLeader() throws Exception {
+        CompletableFuture<?> write = heldWrite();
+        isolate(1);
+        cluster.moveLeader("t", 0, 2);
+
+        finish(write);
+        assertThat(cluster.records("t", 0)).hasSize(2);
+    }
+
+    @Test
+    void readLeavesAFrozenLeader() {
+        freezeFirstBroker();
+        var read = client.reader("t", 0).fetch(0);
+
+        assertThat(finish(read).records()).hasSize(1);
+    }
+
+    @Test
+    void newProducerLeavesAFrozenBroker() {
+        freezeFirstBroker();
+
+        finish(client.newProducer(ProducerSettings.DEFAULT).send(RECORD));
+    }
+
+    @Test
+    void changeThatWasSentToAFrozenBrokerHasAnUnknownOutcome() {
+        freezeFirstBroker();
+        var change = CompletableFuture.runAsync(() -> client.admin().deleteTopic("t"));
+
+        checkUntil(change::isDone);
+        assertThat(ClientFixture.failureOf(change).isOutcomeUnknown()).isTrue();
+        assertThat(cluster.exists("t")).isTrue();
+    }
+
+    @Test
+    void callLeavesABootstrapAliasOfAFrozenBroker() {
+        try (MillraceClient aliased = fixture.clientWithoutTimeouts(
+                "localhost:" + cluster.broker(1).address().port())) {
+            aliased.newConsumer(ConsumerSettings.DEFAULT).partitionsOf("t");
+            freezeFirstBroker();
+
+            assertThat(finish(
+                            CompletableFuture.supplyAsync(() -> aliased.admin().listTopics(false))))
+                    .hasSize(1);
+        }
+    }
+
+    @Test
+    void slowLeaderKeepsItsRequest() throws Exception {
+        assertHeldWriteIsNotRetried();
+    }
+
+    @Test
+    void reportOfAnIsolatedWitnessIsIgnored() throws Exception {
+        isolate(2);
+        assertHeldWriteIsNotRetried();
+    }
+
+    private void assertHeldWriteIsNotRetried() throws Exception {
+        CompletableFuture<?> write = heldWrite();
+        checkUntil(() -> cluster.metadataLog().size() > 20);
+        held.release();
+        write.join();
+        assertThat(cluster.produceLog()).hasSize(2);
+    }
+
+    private CompletableFuture<?> heldWrite() throws InterruptedException {
+        cluster.nextProduce(held);
+        CompletableFuture<?> write = producer.send(RECORD);
+        held.awaitArrival();
+        return write;
+    }
+
+    private void freezeFirstBroker() {
+        cluster.broker(1).freeze();
+        isolate(1);
+        cluster.moveLeader("t", 0, 2);
+    }
+
+    private void isolate(int broker) {
+        for (int other = 1; other <= 3; other++) {
+            if (other != broker) {
+                cluster.cutLinks.addAll(List.of(List.of(broker, other), List.of(other, broker)));
+            }
+        }
+    }
+
+    private <T> T finish(CompletableFuture<T> call) {
+        checkUntil(call::isDone);
+        return call.join();
+    }
+
+    private void checkUntil(BooleanSupplier condition) {
+        try (MillraceClient pacer =
+                fixture.clientWithoutTimeouts(cluster.broker(3).address().toString())) {
+            while (!condition.getAsBoolean()) {
+                fixture.monitorTimers.runHeld();
+                pacer.admin().listTopics(false); // One round trip per check limits the probes in flight.
+            }
+        }
+    }
+}
