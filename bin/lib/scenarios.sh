@@ -4,38 +4,36 @@
 
 usage() {
   cat <<'TEXT'
-Usage: bin/bench scenarios [SCENARIO...] [--runs N] [--kills N] [--partitions N] [--mebibytes N]
+Usage: bin/bench scenarios [SCENARIO...] [--runs N] [--partitions N] [--mebibytes N]
 
-Scenarios (default: start and failover):
+Scenarios (default: start):
   start        time until three brokers are ready
-  failover     longest gap in acknowledgements when the leader is killed with kill -9
   idle         CPU time and heap of three brokers with --partitions idle partitions (needs jcmd from the JDK)
   rebuild      time to rebuild a lost replica of --mebibytes
   readers      load on a leader while six consumers read --mebibytes from it, or from its followers
 
   --runs N         runs of start, rebuild and readers; default: 3
-  --kills N        runs of failover; default: 5
   --partitions N   default: 1000
   --mebibytes N    default: 1024
 TEXT
 }
 
-runs=3 kills=5 partitions=1000 mebibytes=1024 scenarios=()
+runs=3 partitions=1000 mebibytes=1024 scenarios=()
 while [ $# -gt 0 ]; do
   case "$1" in
-    --runs | --kills | --partitions | --mebibytes)
+    --runs | --partitions | --mebibytes)
       case "${2:-}" in
         '' | *[!0-9]*) echo "bench: $1 needs a number" >&2 && exit 2 ;;
       esac
       printf -v "${1#--}" %s "$2"
       shift 2
       ;;
-    start | failover | idle | rebuild | readers) scenarios+=("$1") && shift ;;
+    start | idle | rebuild | readers) scenarios+=("$1") && shift ;;
     -h | --help) usage && exit 0 ;;
     *) usage >&2 && exit 2 ;;
   esac
 done
-[ ${#scenarios[@]} -gt 0 ] || scenarios=(start failover)
+[ ${#scenarios[@]} -gt 0 ] || scenarios=(start)
 
 data="$(mktemp -d)"
 base=9392 http=9492 cluster=9592
@@ -65,20 +63,6 @@ start() {
     quickstart stop >/dev/null
   done | spread "three brokers from start to all ready, s"
   quickstart >/dev/null
-}
-
-failover() {
-  bin/millrace topic create paced --replication-factor 3 --if-not-exists >/dev/null
-  for _ in $(seq "$kills"); do
-    leader="$(leader_of paced)"
-    bin/millrace bench paced --rate 1000 --warm-up 3s --duration 15s --json >"$data/kill.json" &
-    bench=$!
-    sleep 8
-    kill -KILL "$(pid_of "$leader")"
-    wait "$bench"
-    cat "$data/kill.json"
-    quickstart >/dev/null # restarts the killed broker
-  done | field longestGapMillis | spread "longest gap in acknowledgements around kill -9 of the leader, ms"
 }
 
 # The CPU time of all brokers, in hundredths of a second.

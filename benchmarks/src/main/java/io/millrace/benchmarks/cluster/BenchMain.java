@@ -174,7 +174,7 @@ final class BenchMain implements Callable<Integer> {
     }
 
     /** Returns the constant whose {@code toString} matches the label. */
-    private static <T> T named(T[] values, String label) {
+    static <T> T named(T[] values, String label) {
         for (T value : values) {
             if (value.toString().equalsIgnoreCase(label)) {
                 return value;
@@ -509,7 +509,7 @@ final class BenchMain implements Callable<Integer> {
         log("written to %s: table.md, results.json, latency.png", out);
     }
 
-    private static void log(String format, Object... arguments) {
+    static void log(String format, Object... arguments) {
         System.err.printf(Locale.ROOT, format + "%n", arguments);
     }
 }

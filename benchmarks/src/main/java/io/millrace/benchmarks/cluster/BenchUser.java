@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 
 /** The user that runs the load on a secure quickstart. It is not a super user, so each request is checked against ACLs. */
@@ -49,12 +50,25 @@ final class BenchUser {
         return client(bootstrap, NAME);
     }
 
-    private MillraceClient.Builder client(String bootstrap, String user) throws IOException {
+    MillraceClient.Builder client(String bootstrap, String user) throws IOException {
         return MillraceClient.builder()
                 .bootstrap(bootstrap)
                 .tls(TlsSettings.trusting(files.resolve("ca.pem")))
                 .credentials(Credentials.password(
                         user, Files.readString(passwordFile(user)).strip()));
+    }
+
+    /** Returns the settings with which Kafka's client connects as the given user. */
+    Map<String, String> kafkaSettings(String user) throws IOException {
+        String login =
+                "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"%s\" password=\"%s\";"
+                        .formatted(user, Files.readString(passwordFile(user)).strip());
+        return Map.of(
+                "security.protocol", "SASL_SSL",
+                "ssl.truststore.type", "PEM",
+                "ssl.truststore.location", files.resolve("ca.pem").toString(),
+                "sasl.mechanism", "SCRAM-SHA-512",
+                "sasl.jaas.config", login);
     }
 
     private Path passwordFile(String user) {

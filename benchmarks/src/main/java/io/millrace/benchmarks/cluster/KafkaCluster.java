@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -87,17 +88,23 @@ final class KafkaCluster implements ServerCluster {
 
     @Override
     public void start() throws Exception {
+        List<ProcessBuilder> commands = new ArrayList<>();
         for (int id = 1; id <= COUNT; id++) {
-            Path settings = directory.resolve("server-" + id + ".properties");
-            Files.writeString(settings, settings(id));
-            ProcessGroup.run(
-                    java("kafka.tools.StorageTool", List.of("format", "-t", CLUSTER_ID, "-c", settings.toString())),
-                    directory.resolve("format.out"));
+            commands.add(format(id, Collections.nCopies(COUNT, "127.0.0.1")));
         }
         for (int id = 1; id <= COUNT; id++) {
-            String settings = directory.resolve("server-" + id + ".properties").toString();
-            processes.start(java("kafka.Kafka", List.of(settings)), directory.resolve("server-" + id + ".out"));
+            processes.start(commands.get(id - 1), directory.resolve("server-" + id + ".out"));
         }
+    }
+
+    /** Formats the storage of one of the servers on these hosts, and returns the command that starts it. */
+    ProcessBuilder format(int id, List<String> hosts) throws IOException {
+        Path settings = directory.resolve("server-" + id + ".properties");
+        Files.writeString(settings, settings(id, hosts));
+        ProcessGroup.run(
+                java("kafka.tools.StorageTool", List.of("format", "-t", CLUSTER_ID, "-c", settings.toString())),
+                directory.resolve("format.out"));
+        return java("kafka.Kafka", List.of(settings.toString()));
     }
 
     private ProcessBuilder java(String main, List<String> arguments) {
@@ -108,27 +115,29 @@ final class KafkaCluster implements ServerCluster {
         return new ProcessBuilder(command);
     }
 
-    private String settings(int id) {
-        String voters = IntStream.rangeClosed(1, COUNT)
-                .mapToObj(voter -> voter + "@127.0.0.1:" + controllerPort(voter))
+    private String settings(int id, List<String> hosts) {
+        String host = hosts.get(id - 1);
+        String voters = IntStream.rangeClosed(1, hosts.size())
+                .mapToObj(voter -> voter + "@" + hosts.get(voter - 1) + ":" + controllerPort(voter))
                 .collect(Collectors.joining(","));
         return """
                 process.roles=broker,controller
                 node.id=%d
                 controller.quorum.voters=%s
                 controller.listener.names=CONTROLLER
-                listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d
+                listeners=PLAINTEXT://%s:%d,CONTROLLER://%s:%d
                 log.dirs=%s
                 default.replication.factor=3
                 min.insync.replicas=2
                 offsets.topic.replication.factor=3
                 transaction.state.log.replication.factor=3
                 """
-                .formatted(id, voters, basePort + id - 1, controllerPort(id), directory.resolve("data-" + id));
+                .formatted(
+                        id, voters, host, basePort + id - 1, host, controllerPort(id), directory.resolve("data-" + id));
     }
 
     private int controllerPort(int id) {
-        return basePort + COUNT + id - 1;
+        return basePort + PORTS / 2 + id - 1;
     }
 
     @Override

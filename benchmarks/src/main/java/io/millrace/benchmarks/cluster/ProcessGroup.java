@@ -18,10 +18,12 @@ final class ProcessGroup implements AutoCloseable {
     private final List<Process> started = new ArrayList<>();
 
     /** Starts a process whose output is appended to a file. */
-    synchronized void start(ProcessBuilder builder, Path output) throws IOException {
-        started.add(builder.redirectErrorStream(true)
+    synchronized Process start(ProcessBuilder builder, Path output) throws IOException {
+        Process process = builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
-                .start());
+                .start();
+        started.add(process);
+        return process;
     }
 
     synchronized List<Long> pids() {

@@ -1,0 +1,114 @@
+package io.millrace.benchmarks.cluster;
+
+import static java.util.Objects.requireNonNull;
+
+import io.millrace.client.MillraceClient;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The processes of a Millrace or Kafka cluster, which can be stopped and started individually. */
+final class FailoverCluster implements AutoCloseable {
+    static final int BASE_PORT = 9_892;
+
+    private final BrokerNetwork network;
+    private final Path data;
+    private final boolean secure;
+    private final ProcessGroup group = new ProcessGroup();
+    private final Map<Integer, ProcessBuilder> commands = new HashMap<>();
+    private final Map<Integer, Process> processes = new ConcurrentHashMap<>();
+
+    /** Configures Kafka, or Millrace if {@code kafka} is null. The logs are written beside the data directory. */
+    FailoverCluster(@Nullable KafkaCluster kafka, BrokerNetwork network, Path data, boolean secure) throws IOException {
+        this.network = network;
+        this.data = Files.createDirectories(data);
+        this.secure = secure;
+        List<String> hosts = network.ids().stream().map(network::host).toList();
+        if (secure) {
+            var init = new ProcessBuilder("bin/millrace", "security", "init", data + "/security", "--no-context");
+            network.ids().forEach(id -> init.command().add("--broker=" + id + "=" + network.host(id)));
+            ProcessGroup.run(init, data.resolveSibling("security.log"));
+        }
+        for (int id : network.ids()) {
+            ProcessBuilder command = kafka == null ? configureMillrace(id) : kafka.format(id, hosts);
+            command.command().addAll(0, network.commandPrefix(id));
+            commands.put(id, command);
+        }
+    }
+
+    private ProcessBuilder configureMillrace(int id) throws IOException {
+        int port = BASE_PORT + id - 1;
+        String seeds = addresses(BASE_PORT + 10).replace(",", "\", \"");
+        String settings =
+                """
+                millrace {
+                  broker-id = %1$d, data-dir = "%2$s/broker-%1$d"
+                  client { host = "%3$s", port = %4$d }
+                  http { host = "%3$s", port = %5$d }
+                  cluster { host = "%3$s", port = %6$d, replication-port = %7$d }
+                  cluster { seeds = ["%8$s"], metadata-voters = [1, 2, 3] }
+                }
+                """
+                        .formatted(id, data, network.host(id), port, port + 10, port + 20, port + 30, seeds);
+        String security = secure
+                ? "include required(file(\"" + data + "/security/broker-" + id + "/security.conf\"))\n"
+                : "millrace.security.allow-insecure = true\n";
+        Path file = Files.writeString(data.resolve("broker-" + id + ".conf"), security + settings);
+        return new ProcessBuilder("bin/millrace", "broker", "start", "--config", file.toString());
+    }
+
+    private String addresses(int basePort) {
+        return network.ids().stream()
+                .map(id -> network.host(id) + ":" + (basePort + id - 1))
+                .collect(Collectors.joining(","));
+    }
+
+    MillraceClient millraceClient() throws IOException {
+        String bootstrap = addresses(BASE_PORT);
+        return (secure
+                        ? new BenchUser(data).client(bootstrap, "admin")
+                        : MillraceClient.builder().bootstrap(bootstrap))
+                .build();
+    }
+
+    /** Returns a mutable copy of the settings of Kafka's clients. */
+    Map<String, Object> kafkaSettings() throws IOException {
+        Map<String, Object> settings = new HashMap<>(secure ? new BenchUser(data).kafkaSettings("admin") : Map.of());
+        settings.putAll(Map.of("bootstrap.servers", addresses(BASE_PORT), "request.timeout.ms", 1_500));
+        return settings;
+    }
+
+    /** Starts the brokers that have no process. */
+    void startMissing() throws IOException {
+        for (var command : commands.entrySet()) {
+            int id = command.getKey();
+            if (!processes.containsKey(id) || !processes.get(id).isAlive()) {
+                processes.put(id, group.start(command.getValue(), data.resolveSibling("broker-" + id + ".log")));
+            }
+        }
+    }
+
+    void kill(int id) {
+        requireNonNull(processes.get(id)).destroyForcibly().onExit().join();
+    }
+
+    void signal(String signal, int id) throws IOException {
+        Process process = requireNonNull(processes.get(id));
+        if (process.isAlive()) {
+            ProcessGroup.signal(signal, List.of(process.pid()));
+        }
+    }
+
+    /** Kills the brokers and deletes their data. */
+    @Override
+    public void close() {
+        processes.keySet().forEach(this::kill);
+        BenchMain.delete(data);
+    }
+}
