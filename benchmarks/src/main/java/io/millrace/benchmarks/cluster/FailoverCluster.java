@@ -69,6 +69,10 @@ final class FailoverCluster implements AutoCloseable {
                 .collect(Collectors.joining(","));
     }
 
+    String address(int id) {
+        return network.host(id) + ":" + (BASE_PORT + id - 1);
+    }
+
     MillraceClient millraceClient() throws IOException {
         String bootstrap = addresses(BASE_PORT);
         return (secure

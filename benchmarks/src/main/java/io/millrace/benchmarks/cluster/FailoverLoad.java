@@ -136,11 +136,18 @@ final class FailoverLoad {
             }
         });
         if (!createOn.isEmpty()) {
-            Admin admin = Admin.create(settings);
-            cleanups.add(() -> admin.close(Duration.ZERO));
+            // An existing Admin stays with a frozen controller for 60 s or more, which would hide the failover.
+            var adminSettings = cluster.kafkaSettings();
+            adminSettings.putAll(
+                    Map.of("bootstrap.servers", cluster.address(createOn.get(0)), "default.api.timeout.ms", 1_500));
             repeat(Operation.CREATE_TOPIC, () -> {
                 var created = new org.apache.kafka.clients.admin.NewTopic("" + UUID.randomUUID(), Map.of(0, createOn));
-                return admin.createTopics(List.of(created)).all().get();
+                Admin admin = Admin.create(adminSettings);
+                try {
+                    return admin.createTopics(List.of(created)).all().get();
+                } finally {
+                    admin.close(Duration.ZERO);
+                }
             });
         }
     }

@@ -279,7 +279,7 @@ final class FailoverMain implements Callable<Integer> {
                 "the crash to be detected",
                 () -> admin.describeCluster().nodes().get().size() < brokers);
         var settings = cluster.kafkaSettings();
-        settings.put("bootstrap.servers", network.host(id) + ":" + (FailoverCluster.BASE_PORT + id - 1));
+        settings.put("bootstrap.servers", cluster.address(id));
         settings.putAll(Map.of("reconnect.backoff.max.ms", 100, "metadata.recovery.strategy", "none"));
         try (var consumer = FailoverLoad.kafkaConsumer(settings)) {
             cluster.startMissing();
