@@ -159,7 +159,7 @@ public final class ProcessCluster implements AutoCloseable {
         this.clientPorts = Arrays.copyOfRange(ports, size, 2 * size);
         this.clusterPorts = Arrays.copyOfRange(ports, 2 * size, 3 * size);
         this.replicationPorts = Arrays.copyOfRange(ports, 3 * size, 4 * size);
-        // In an even split, the half with the lowest address survives. Sorting gives that address to broker 1.
+        // The member with the lowest address is Akka's leader. Sorting gives that address to broker 1.
         Arrays.sort(clusterPorts);
         for (int id = 1; id <= size; id++) {
             Files.writeString(configOf(id), configuration(id));

@@ -198,7 +198,7 @@ public record Apis(
                 backend.topics(),
                 backend.leaders(),
                 backend.alive().and(backend.suspected().negate()),
-backend.health(),
+                backend.health(),
                 settings.diskReserve(),
                 backend.disk());
         ConsumeApi consume = new ConsumeApi(backend.topics(), groups, fetch, errors);

@@ -1,5 +1,6 @@
 package io.millrace.broker.routing;
 
+import java.net.InetAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.BootstrapSetup;
@@ -51,7 +52,7 @@ class ForwardingBackpressureTest {
         try {
             int port = TestBroker.freePorts(1).get(0);
             return PeerConnections.open(new PeerConnections.Settings(
-                    new InetSocketAddress("127.0.0.1", port),
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
                     Optional.empty(),
                     new PeerId(brokerId, brokerId, "127.0.0.1", port),
                     Duration.ofSeconds(30),

@@ -200,7 +200,7 @@ class MutatedCoreTest {
                             RECOVERY,
                             "writer.truncateToEnd(); changed = true;",
                             "changed = true;")
-                    .lastFoundIn(160),
+                    .lastFoundIn(347),
             new Mutant(
                     "a snapshot replaces a log that contains its position, dropping a committed tail",
                     List.of(
@@ -224,7 +224,7 @@ class MutatedCoreTest {
                             RAFT_LOG,
                             "durableIndex = 0; epoch++;",
                             "durableIndex = Math.min(durableIndex, position.index());")
-                    .lastFoundIn(225),
+                    .lastFoundIn(340),
             Mutant.of(
                             "the configuration in a snapshot is ignored",
                             RAFT_LOG,
@@ -251,7 +251,7 @@ class MutatedCoreTest {
                             RECOVERY,
                             "SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));",
                             "")
-                    .lastFoundIn(192),
+                    .lastFoundIn(299),
             Mutant.of(
                     "no snapshot is sent to a follower that needs deleted entries",
                     LEADER_STATE,
@@ -262,7 +262,7 @@ class MutatedCoreTest {
                             PROGRESS,
                             "snapshotPaused = nowMillis - lastActiveMillis > settings.electionTimeoutMillisMin();",
                             "")
-                    .lastFoundIn(57),
+                    .lastFoundIn(120),
             Mutant.of("unwritten entries are not pinned in the cache", CACHE, "cache.pinFrom(index + 1);", ""),
             Mutant.of(
                     "a truncation does not rewind the next offset",

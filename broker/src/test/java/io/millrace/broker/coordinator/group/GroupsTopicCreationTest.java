@@ -20,6 +20,7 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -72,6 +73,7 @@ class GroupsTopicCreationTest {
                 MetadataQuorum.of(Set.of(1, 2, 3)),
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
+                MemberDecisions.NONE,
                 1);
     }
 

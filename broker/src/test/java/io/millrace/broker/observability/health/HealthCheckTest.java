@@ -12,11 +12,15 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.transport.PeerId;
+import io.millrace.partition.raft.transport.PeerRoute;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.ProposalCounters;
@@ -61,8 +65,12 @@ class HealthCheckTest {
     }
 
     private static Leader leader(int broker, boolean reachable) {
-        return new Leader(
-                3, OptionalInt.of(broker), TestInbox.<PartitionCommand>create().getRef(), reachable);
+        return reachable
+                ? new Leader(
+                        3,
+                        OptionalInt.of(broker),
+                        TestInbox.<PartitionCommand>create().getRef())
+                : new Leader(3, OptionalInt.empty(), null);
     }
 
     private static PartitionStatus.Peer peer(int broker, boolean voter, long matchIndex, long responseWaitMillis) {
@@ -127,6 +135,7 @@ class HealthCheckTest {
                 MetadataQuorum.of(Set.of(1, 2, 3)),
                 SecurityMetadata.EMPTY,
                 FeatureRange.INITIAL_LEVEL,
+                MemberDecisions.NONE,
                 100);
         return HealthCheck.of(new HealthCheck.Observations(
                 1,
@@ -192,6 +201,16 @@ class HealthCheckTest {
         alive = Set.of(1, 2);
 
         assertThat(findings()).containsExactly("BROKER_DOWN broker 3", "UNDER_REPLICATED orders-0");
+    }
+
+    @Test
+    void relayedRouteIsReportedAsABrokenLink() {
+        var relayed = new PeerRoute(new PeerId(1, 11, "one", 1), Payload.EMPTY, 2, 1, false);
+        var direct = new PeerRoute(new PeerId(2, 22, "two", 1), Payload.EMPTY, 2, 2, false);
+
+        assertThat(HealthCheck.brokenLinks(3, List.of(relayed, direct)))
+                .containsExactly(new Finding(
+                        Problem.LINK_DOWN, "link between brokers 1 and 3", "its traffic is relayed by broker 2"));
     }
 
     @Test
