@@ -22,6 +22,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.http.ManagementServer;
+import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.replicas.LeaderEvacuator;
 import io.millrace.broker.storage.KnownMembers;
@@ -78,6 +79,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private final BrokerSettings settings;
     private final Readiness readiness;
     private final SharedState shared;
+    private final HealthService health;
     private final CoreServices core;
     private final RegistrationTracker registration;
     private final InitialUsers initialUsers;
@@ -122,7 +124,9 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             core.startReplicaManager();
         }
         subscribeToEvents();
-        bindListeners(RequestServices.start(context, resources, shared, core));
+        RequestServices.Started requests = RequestServices.start(context, resources, shared, core);
+        this.health = requests.health();
+        bindListeners(requests.apis());
     }
 
     private void subscribeToEvents() {
@@ -251,7 +255,9 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 return refuseToRun(String.valueOf(e.getMessage()));
             }
             ActorRef<Command> self = getContext().getSelf();
-            core.startMembership(event -> self.tell(event == MembershipManager.Event.UP ? Event.JOINED : Event.REJOIN));
+            core.startMembership(
+                    () -> health.last().hasUnusableReplica(),
+                    event -> self.tell(event == MembershipManager.Event.UP ? Event.JOINED : Event.REJOIN));
             if (metadata.controllerEpoch() > 0) {
                 var unused = core.producerIds().reserveBlock();
             }

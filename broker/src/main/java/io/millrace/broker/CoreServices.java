@@ -52,6 +52,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -182,13 +183,13 @@ final class CoreServices {
     }
 
     /** Starts to join the Akka cluster, unless that has begun. It runs on Akka's own threads, away from all data. */
-    void startMembership(Consumer<MembershipManager.Event> listener) {
+    void startMembership(BooleanSupplier hasUnusableReplica, Consumer<MembershipManager.Event> listener) {
         if (context.getChild(MEMBERSHIP).isEmpty()) {
             var services = new MembershipManager.Services(
                     resources.connections().peers(),
                     shared.metadata(),
                     shared.liveness(),
-                    ledPartitions,
+                    () -> !ledPartitions.hasLaggingMembers() && !hasUnusableReplica.getAsBoolean(),
                     replicas.metadataReplica()::tell,
                     replicas::isShardRunning,
                     controllerProxy,

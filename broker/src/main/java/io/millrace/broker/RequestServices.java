@@ -69,6 +69,8 @@ import java.util.UUID;
  * <p>Confined to the {@link BrokerGuardian} actor, whose context spawns the actors.
  */
 final class RequestServices {
+    record Started(Apis apis, HealthService health) {}
+
     private final ActorContext<?> context;
     private final BrokerResources resources;
     private final BrokerSettings settings;
@@ -83,12 +85,12 @@ final class RequestServices {
         this.core = core;
     }
 
-    /** Starts the services, completes the HTTP listener's backend, and returns the operations for the client port. */
-    static Apis start(ActorContext<?> context, BrokerResources resources, SharedState shared, CoreServices core) {
+    /** Starts the services, and completes the HTTP listener's backend. */
+    static Started start(ActorContext<?> context, BrokerResources resources, SharedState shared, CoreServices core) {
         return new RequestServices(context, resources, shared, core).startAll();
     }
 
-    private Apis startAll() {
+    private Started startAll() {
         ActorSystem<Void> system = context.getSystem();
         LiveSettings liveSettings = shared.liveSettings();
         PartitionGateway gateway = startGateway();
@@ -164,7 +166,7 @@ final class RequestServices {
                                 settings.brokerId() + "-"
                                         + settings.http().advertised().port(),
                                 SharedState::monotonicMillis)));
-        return apis;
+        return new Started(apis, health);
     }
 
     private Authenticator newAuthenticator() {

@@ -139,7 +139,7 @@ class OrphanedTransactionTest {
     }
 
     private static void send(TestBroker broker, PartitionTarget target, PartitionRequest request) {
-        ActorRef<RequestRouter.Command> router = ActorRefResolver.get(
+        ActorRef<RequestRouter.Command> router = ActorRefResolver.createExtension(
                         broker.broker().system())
                 .resolveActorRef(broker.broker().system().address() + "/user/request-router-0");
         PartitionGateway gateway = new PartitionGateway(

@@ -158,13 +158,12 @@ final class ControllerDecisions {
                     "the name has " + request.name().length() + " characters; a new topic's name may have at most "
                             + TopicName.NEW_LENGTH_MAX));
         }
-        NavigableSet<Integer> candidates = candidates(metadata, live, Integer.MAX_VALUE);
         int defaultFactor = assignment.isEmpty()
-                ? Math.min(DEFAULT_REPLICATION_FACTOR, candidates.size())
+                ? Math.min(DEFAULT_REPLICATION_FACTOR, metadata.activeBrokers().size())
                 : assignment.get(0).size();
         int replicationFactor = request.replicationFactor() == 0 ? defaultFactor : request.replicationFactor();
         Optional<ControllerReply> rejection = assignment.isEmpty()
-                ? validateReplicationFactor(replicationFactor, candidates)
+                ? validateReplicationFactor(replicationFactor, metadata, live)
                 : ManualAssignmentValidator.validate(assignment, 0, partitions, replicationFactor, metadata, live)
                         .map(ControllerReply.InvalidAssignment::new);
         if (rejection.isPresent()) {
@@ -184,12 +183,14 @@ final class ControllerDecisions {
     }
 
     private static Optional<ControllerReply> validateReplicationFactor(
-            int replicationFactor, NavigableSet<Integer> candidates) {
-        if (replicationFactor >= 0 && candidates.isEmpty()) {
-            return Optional.of(new ControllerReply.Unavailable("all registered brokers are unreachable or draining"));
+            int replicationFactor, ClusterMetadata metadata, LiveBrokers live) {
+        int brokers = metadata.activeBrokers().size();
+        if (replicationFactor < 0 || (brokers > 0 && replicationFactor > brokers)) {
+            return Optional.of(new ControllerReply.InvalidReplicationFactor(replicationFactor, brokers));
         }
-        return replicationFactor < 0 || replicationFactor > candidates.size()
-                ? Optional.of(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()))
+        return candidates(metadata, live, replicationFactor).size() < Math.max(1, replicationFactor)
+                ? Optional.of(new ControllerReply.Unavailable(
+                        "too many brokers are unreachable or draining for a majority of the new replicas"))
                 : Optional.empty();
     }
 

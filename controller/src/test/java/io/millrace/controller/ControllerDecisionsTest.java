@@ -283,10 +283,25 @@ class ControllerDecisionsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {Integer.MIN_VALUE, -1, 3, Integer.MAX_VALUE})
-    void replicationFactorAboveTheLiveBrokerCountIsRejected(int replicationFactor) {
+    @ValueSource(ints = {Integer.MIN_VALUE, -1, 4, Integer.MAX_VALUE})
+    void replicationFactorAboveTheBrokerCountIsRejected(int replicationFactor) {
         assertThat(replyOf(create(cluster(1, 2, 3), live(1, 2), "orders", 1, replicationFactor)))
-                .isEqualTo(new ControllerReply.InvalidReplicationFactor(replicationFactor, 2));
+                .isEqualTo(new ControllerReply.InvalidReplicationFactor(replicationFactor, 3));
+    }
+
+    @Test
+    void unreachableBrokerGetsAReplicaOnlyIfTheLiveOnesAreTooFew() {
+        assertThat(replicasOf(create(cluster(1, 2, 3), live(2, 3), "orders", 6, 2)))
+                .allMatch(replicas -> !replicas.contains(1));
+        assertThat(replicasOf(create(cluster(1, 2, 3), live(2, 3), "orders", 6, 3)))
+                .allMatch(replicas -> replicas.containsAll(List.of(1, 2, 3)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 3})
+    void topicCreationWaitsForALiveMajorityInsteadOfUsingFewerReplicas(int replicationFactor) {
+        assertThat(replyOf(create(cluster(1, 2, 3), live(1), "orders", 1, replicationFactor)))
+                .isInstanceOf(ControllerReply.Unavailable.class);
     }
 
     @Test
@@ -492,5 +507,9 @@ class ControllerDecisionsTest {
 
     private static ClusterMetadata withOrders() {
         return apply(cluster(1), Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
+    }
+
+    private static List<List<Integer>> replicasOf(ControllerResult decision) {
+        return ((MetadataCommand.CreateTopic) ((ControllerResult.Submit) decision).command()).assignment();
     }
 }

@@ -215,7 +215,8 @@ final class FormationRules {
     /** The other brokers connect to only one process with each id. The one that they have left out exits. */
     private Optional<Step> refuseDuplicateId() {
         return eligiblePeers().stream()
-                .filter(peer -> peer.brokerId() == self.brokerId() && peer.liveBrokers() > self.liveBrokers())
+                .filter(peer ->
+                        peer.brokerId() == self.brokerId() && peer.liveBrokers() >= Math.max(1, self.liveBrokers()))
                 .findFirst()
                 .flatMap(peer -> refuse(duplicateId(peer)));
     }

@@ -116,7 +116,11 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     private final Set<ReplicaId> toReconfigure = new LinkedHashSet<>();
 
     private boolean cleanupRunning;
-    private boolean cleanupStarted;
+
+    /** Set by the first metadata, and by a deletion before the replicas can run. */
+    private boolean cleanupNeeded;
+
+    private boolean caughtUp;
 
     /**
      * Creates the behavior.
@@ -185,10 +189,8 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             return this;
         }
         ClusterMetadata metadata = message.state().metadata();
-        if (!cleanupStarted) {
-            cleanupStarted = true;
-            startCleanup();
-        }
+        cleanupNeeded |= !caughtUp;
+        caughtUp = true;
         NavigableMap<String, TopicMetadata> before = topics;
         topics = metadata.topics();
         Set<Long> deletedTopicIds = new HashSet<>();
@@ -270,7 +272,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
         completedReassignments.remove(replica);
         if (assigned.remove(replica)) {
             getContext().getLog().info("Deleting {}: {}", replica.group(), reason);
-            replicas.send(replica, ReplicaMessage.Delete.INSTANCE);
+            cleanupNeeded |= !replicas.send(replica, ReplicaMessage.Delete.INSTANCE);
         }
     }
 
@@ -290,6 +292,10 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
      * of a replica that has just been reassigned to this broker.
      */
     private void sendPending() {
+        if (cleanupNeeded && !cleanupRunning) {
+            cleanupNeeded = false;
+            startCleanup();
+        }
         if (cleanupRunning) {
             return;
         }

@@ -69,6 +69,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private static final class Pending {
         final long id;
         final PartitionCall call;
+
+        /** The id on the wire. A late response to an earlier attempt is ignored, because a repeat may have undone it. */
+        long attemptId;
+
         /** Whether the request is at the local replica, and therefore in no queue. */
         boolean atLocalReplica;
         /** The leader that the request was sent to, or null while it waits. */
@@ -78,6 +82,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
         Pending(long id, PartitionCall call) {
             this.id = id;
+            this.attemptId = id;
             this.call = call;
         }
 
@@ -196,7 +201,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         byDeadline.add(request);
         armTimer();
         if (call.request().allowsFollower()
-                && localReplicas.tell(call.target(), call.request().command(request.id, now, replies))) {
+                && localReplicas.tell(call.target(), call.request().command(request.attemptId, now, replies))) {
             request.atLocalReplica = true;
         } else {
             enqueue(request, now);
@@ -341,7 +346,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     /** Cancels a fetch at its replica, where it would otherwise occupy a slot until its wait expires. */
     private void abandonFetch(Pending request) {
         if (request.call.request() instanceof PartitionRequest.Fetch) {
-            PartitionCommand abandon = new PartitionCommand.CancelFetch(request.id, replies);
+            PartitionCommand abandon = new PartitionCommand.CancelFetch(request.attemptId, replies);
             if (request.atLocalReplica) {
                 localReplicas.tell(request.call.target(), abandon);
             } else if (request.sentTo != null) {
@@ -412,9 +417,12 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         }
     }
 
-    private static void backToWaiting(@Nullable PartitionQueue partitionQueue, Pending request) {
+    private void backToWaiting(@Nullable PartitionQueue partitionQueue, Pending request) {
         if (partitionQueue != null && request.sentTo != null) {
             request.sentTo = null;
+            pending.remove(request.attemptId);
+            request.attemptId = ++lastId;
+            pending.put(request.attemptId, request);
             partitionQueue.waiting++;
         }
     }
@@ -422,7 +430,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     /** Returns false if too many bytes are queued for the leader's broker. The request then keeps waiting. */
     private boolean send(
             PartitionQueue partitionQueue, Pending request, ActorRef<PartitionCommand> leader, long nowMillis) {
-        PartitionCommand command = request.call.request().command(request.id, nowMillis, replies);
+        PartitionCommand command = request.call.request().command(request.attemptId, nowMillis, replies);
         if (!PeerMessaging.tryTell(leader, command, payloadBytes(command))) {
             scheduleRetry(request.call.target().key());
             return false;
@@ -451,7 +459,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     }
 
     private void remove(Pending request) {
-        pending.remove(request.id);
+        pending.remove(request.attemptId);
         byCall.remove(request.call);
         byDeadline.remove(request);
         PartitionKey key = request.call.target().key();

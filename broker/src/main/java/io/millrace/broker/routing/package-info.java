@@ -15,7 +15,7 @@
  *  LeaderDirectory       one actor
  *      ◀── LeaderObserved from local replicas
  *      ◀─▶ the directories of other brokers, each announcing its local leaders
- *      ◀── BrokerReachability, from Akka Cluster
+ *      ◀── the live brokers, from PeerMessaging
  * </pre>
  *
  * <p>This path does not use {@code ask}, which would cost an actor and, from Java, often a thread per request. Each

@@ -163,6 +163,8 @@ class FormationRulesTest {
 
     @Test
     void onlyTheDuplicateThatIsLeftOutExits() {
+        assertThat(refusal(next(bound(1, OURS, 1, 2), SampleStatuses.otherProcess(bound(1, OURS, 1, 3)))))
+                .contains("broker id 1 is used");
         assertThat(refusal(next(bound(1, OURS), bound(1, OURS, 1, 2, 3)))).contains("broker id 1 is used");
         assertThat(next(bound(1, OURS, 1, 2, 3), bound(1, OURS))).isInstanceOf(Connect.class);
     }

@@ -46,6 +46,19 @@ final class SampleStatuses {
                 liveBrokers);
     }
 
+    static BrokerStatus otherProcess(BrokerStatus of) {
+        return new BrokerStatus(
+                "other",
+                of.brokerId(),
+                "other",
+                of.clusterName(),
+                of.http(),
+                of.configuredVoters(),
+                of.cluster(),
+                of.peer(),
+                of.liveBrokers());
+    }
+
     static ClusterRecord cluster(String id, long metadataIndex, Set<Integer> voters, Integer... brokers) {
         return new ClusterRecord(
                 new ClusterIdentity(id, Set.of(1), Set.of("directory-1")),

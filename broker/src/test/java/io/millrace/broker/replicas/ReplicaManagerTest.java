@@ -20,6 +20,8 @@ import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.PartitionControl;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -52,8 +54,7 @@ class ReplicaManagerTest {
         CaughtUpView.change(view, metadata);
     }
 
-    @Test
-    void targetReplicasAreResentUntilReassignmentCompletes(@TempDir Path directory) {
+    private void startWithReassignment(Path directory, boolean shardIsRunning) {
         apply(new MetadataCommand.ClaimController(0, 1, "c"));
         for (int id : List.of(1, 2)) {
             Endpoint somewhere = new Endpoint("h", 1);
@@ -76,7 +77,7 @@ class ReplicaManagerTest {
                     @Override
                     public boolean send(ReplicaId to, ReplicaMessage message) {
                         replica.getRef().tell(message);
-                        return true;
+                        return shardIsRunning;
                     }
 
                     @Override
@@ -88,6 +89,22 @@ class ReplicaManagerTest {
                 KIT.<ControllerCommand>createTestProbe().getRef(),
                 directory,
                 Runnable::run));
+    }
+
+    @Test
+    void topicThatIsDeletedBeforeTheShardRunsLosesItsFiles(@TempDir Path directory) throws IOException {
+        Path files = Files.createDirectory(directory.resolve("orders-0~" + TOPIC_ID));
+        startWithReassignment(directory, false);
+        replica.expectMessage(ReplicaMessage.Open.INSTANCE);
+
+        apply(new MetadataCommand.DeleteTopic(1, "orders", TOPIC_ID));
+
+        replica.awaitAssert(Duration.ofMinutes(1), () -> assertThat(files).doesNotExist());
+    }
+
+    @Test
+    void targetReplicasAreResentUntilReassignmentCompletes(@TempDir Path directory) {
+        startWithReassignment(directory, true);
 
         replica.expectMessage(ReplicaMessage.Open.INSTANCE);
         for (int times = 0; times < 3; times++) {

@@ -1,6 +1,5 @@
 package io.millrace.broker.routing;
 
-import java.net.InetAddress;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.BootstrapSetup;
@@ -21,6 +20,7 @@ import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.PartitionCommand;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;

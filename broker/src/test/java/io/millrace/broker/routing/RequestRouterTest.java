@@ -103,6 +103,22 @@ class RequestRouterTest {
     }
 
     @Test
+    void onlyTheLastAttemptDecidesTheResponse() throws Exception {
+        lead(1, 1, first);
+        PartitionCall call =
+                gateway.send(TARGET, new PartitionRequest.Coordinate(Payload.EMPTY, 0, true, true), TIMEOUT);
+        var earlier = first.expectMessageClass(PartitionCommand.Coordinate.class);
+        changes.tell(new LeaderChanged(TARGET.key(), true));
+        var later = first.expectMessageClass(PartitionCommand.Coordinate.class);
+
+        earlier.replyTo().tell(new PartitionReply.DiskFull(earlier.requestId()));
+        var reply = new PartitionReply.Produced(later.requestId(), 42, 1, false);
+        later.replyTo().tell(reply);
+
+        assertThat(awaitResponse(call)).isEqualTo(reply);
+    }
+
+    @Test
     void requestsWaitForLeaderAndAreSentInOrder() {
         produce(1);
         produce(2);

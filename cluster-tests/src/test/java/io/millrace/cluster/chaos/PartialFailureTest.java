@@ -88,22 +88,13 @@ class PartialFailureTest {
                     .join();
         }
         run(cluster, "produce", topic, "--file", FILE.toString());
-        assertThat(run(
-                        cluster,
-                        "consume",
-                        topic,
-                        "--group",
-                        topic,
-                        "--from-beginning",
-                        "--until-end",
-                        "--timeout",
-                        "3m"))
+        assertThat(run(cluster, "consume", topic, "--group", topic, "--until-end", "--timeout", "3m"))
                 .isEqualTo(Files.readString(FILE));
     }
 
     @Test
     void restartRestoresTheMajorityWhileTheControllerIsFrozen(@TempDir Path directory) throws Exception {
-        try (ProcessCluster cluster = new ProcessCluster(directory, 3, id -> "millrace.cluster.rejoin-delay = 3s")) {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3, id -> "millrace.cluster.rejoin-delay = 5s")) {
             cluster.startAll();
             int frozen = cluster.awaitController();
             int restarted = frozen % 3 + 1;

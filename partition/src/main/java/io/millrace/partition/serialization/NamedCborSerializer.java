@@ -89,7 +89,7 @@ public final class NamedCborSerializer extends SerializerWithStringManifest {
         }
     }
 
-    /** Throws {@link NotSerializableException} for an unknown manifest, which makes Artery drop only that message. */
+    /** Throws {@link NotSerializableException} for an unknown manifest, so the receiver drops only that message. */
     @Override
     public Object fromBinary(byte[] bytes, String manifest) throws NotSerializableException {
         Class<?> type = typesByName.get(manifest);

@@ -62,7 +62,7 @@ import java.util.function.Supplier;
  * controller, and the metadata state machine enforces the rules about super users. Thread-safe.
  */
 public final class SecurityApi {
-    /** With the longest names, this many rules take less than half of an Artery frame. */
+    /** With the longest names, this many rules take less than half of the largest message between brokers. */
     public static final int ACLS_PER_REQUEST_MAX = 1_000;
 
     private static final int USERS_PER_PAGE = 1_000;

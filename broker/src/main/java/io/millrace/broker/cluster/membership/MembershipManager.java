@@ -17,9 +17,9 @@ import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataQuorum;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.net.RunningClock;
 import io.millrace.partition.raft.transport.PeerConnections;
 import io.millrace.partition.raft.transport.PeerId;
@@ -70,6 +70,7 @@ public final class MembershipManager {
     /**
      * The parts of the broker that the manager uses. All are thread-safe.
      *
+     * @param isInSync whether the local replicas work, and the followers of the local leaders keep up
      * @param proposer sends a proposal to the local metadata replica
      * @param isShardRunning whether the shard for this broker's replicas has started
      */
@@ -77,7 +78,7 @@ public final class MembershipManager {
             PeerConnections peers,
             MetadataView metadata,
             BrokerLiveness liveness,
-            LedPartitions led,
+            BooleanSupplier isInSync,
             Consumer<MetadataReplica.Propose> proposer,
             BooleanSupplier isShardRunning,
             ControllerProxy proxy,
@@ -207,7 +208,7 @@ public final class MembershipManager {
                             || routes.values().stream()
                                     .anyMatch(route ->
                                             MemberState.decode(route.state()).generation() == MemberState.DETACHED))
-                    && !services.led.hasLaggingMembers();
+                    && services.isInSync.getAsBoolean();
         }
         return inSync
                 && routes.values().stream().allMatch(route -> route.isDirect() && !route.suspected())
@@ -225,7 +226,13 @@ public final class MembershipManager {
                 && metadata.brokers().keySet().containsAll(quorum.voters())
                 && metadata.topics().values().stream().allMatch(topic -> IntStream.range(0, topic.partitionCount())
                         .allMatch(partition -> survives.test(topic.replicas(partition))
-                                && survives.test(topic.targetReplicas(partition))));
+                                && survives.test(topic.targetReplicas(partition))
+                                && (!topic.hasReplicaOn(brokerId, partition)
+                                        || TopicSettings.of(topic.settings())
+                                                .validateReplicationFactor(topic.replicas(partition)
+                                                                .size()
+                                                        - 1)
+                                                .isEmpty())));
     }
 
     private void updateSingleton(Phase akkaPhase) {

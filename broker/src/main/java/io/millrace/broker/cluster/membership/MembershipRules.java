@@ -238,14 +238,28 @@ final class MembershipRules {
         long waitMillis = downAfterMillis(seen);
         List<Long> bootIds = unreachable.stream()
                 .filter(member -> !decisions.isDowned(member.bootId))
-                // If its broker is alive, the member has been replaced by a restart or has detached itself.
-                .filter(member -> isAlive(seen, member.brokerId)
-                        || nowMillis - unreachableSinceMillis.getOrDefault(member, nowMillis) >= waitMillis)
+                .filter(member -> nowMillis - unreachableSinceMillis.getOrDefault(member, nowMillis)
+                        >= replacedAfterMillis(seen, member).orElse(waitMillis))
                 .map(Incarnation::bootId)
                 .toList();
         return bootIds.isEmpty()
                 ? Optional.empty()
                 : Optional.of(new MetadataCommand.DownMembers(generation, self.bootId, bootIds));
+    }
+
+    /**
+     * Returns the wait for a member whose broker is alive: it has detached itself, or a restart has replaced it. Akka can
+     * also learn of a new run first. The run that seems alive is then the old one, until the peer timeout.
+     */
+    private Optional<Long> replacedAfterMillis(Observation seen, Incarnation member) {
+        return seen.live.stream()
+                .filter(broker -> broker.id.brokerId == member.brokerId)
+                .findFirst()
+                .map(broker -> broker.id.equals(member)
+                                || broker.state.generation() == MemberState.NONE
+                                || broker.state.phase() == Phase.NOT_JOINED
+                        ? 0
+                        : 2 * graceMillis);
     }
 
     /** Every change of Akka's membership waits for all members, so every silent member blocks it. */

@@ -18,6 +18,14 @@ public record HealthReport(int brokerId, Instant at, Status status, List<Group> 
         problems = List.copyOf(problems);
     }
 
+    /** Returns whether a replica on this broker may be unable to take part in a majority. */
+    public boolean hasUnusableReplica() {
+        return problems.stream().anyMatch(group -> switch (group.problem()) {
+            case DISK_FULL, FAILED_REPLICA, DAMAGED_REPLICA, REBUILDING_REPLICA, RECOVERING_REPLICA -> true;
+            default -> false;
+        });
+    }
+
     /** Returns a copy that lists only the partitions of the visible topics. The counts and the status stay the same. */
     public HealthReport withTopics(Predicate<String> visible) {
         List<Group> filtered = problems.stream()

@@ -69,14 +69,18 @@ class MembershipSimulationTest {
         world.restarts.clear();
         if (!world.silent.isEmpty() || !world.cutLinks.isEmpty()) {
             world.run(8_000);
+            // A broker that sees no fault gives Akka more time.
             assertThat(world.majority())
-                    .as("all host replicas; %s", replay)
-                    .allMatch(id -> world.state(id).phase() == MemberState.Phase.UP);
+                    .as("all host replicas; %s: %s", replay, world)
+                    .allMatch(id -> world.state(id).phase() == MemberState.Phase.UP || world.hasAllLinks(id));
             world.run(40_000);
+            assertThat(world.majority())
+                    .as("%s: %s", replay, world)
+                    .allMatch(id -> world.state(id).phase() == MemberState.Phase.UP);
             MemberDecisions decided = world.decisions;
-            assertThat(world.controllers()).as(replay).hasSize(1);
+            assertThat(world.controllers()).as("%s: %s", replay, world).hasSize(1);
             world.run(60_000);
-            assertThat(world.decisions).as(replay).isEqualTo(decided);
+            assertThat(world.decisions).as("%s: %s", replay, world).isEqualTo(decided);
             assertThat(world.restarts)
                     .as("no restart under a fault; %s", replay)
                     .isEmpty();
@@ -84,9 +88,9 @@ class MembershipSimulationTest {
         world.silent.clear();
         world.cutLinks.clear();
         world.run(size * 40_000L);
-        assertThat(world.restarts).as(replay).doesNotHaveDuplicates();
-        assertThat(world.controllers()).as(replay).hasSize(1);
-        assertThat(world.isOneAkkaCluster()).as(replay).isTrue();
+        assertThat(world.restarts).as("%s: %s", replay, world).doesNotHaveDuplicates();
+        assertThat(world.controllers()).as("%s: %s", replay, world).hasSize(1);
+        assertThat(world.isOneAkkaCluster()).as("%s: %s", replay, world).isTrue();
     }
 
     private static void changeFaults(SimulatedMembership world, int size, Random random) {

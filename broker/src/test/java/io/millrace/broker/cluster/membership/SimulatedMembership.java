@@ -148,6 +148,10 @@ final class SimulatedMembership {
                 .orElse(Set.of());
     }
 
+    boolean hasAllLinks(int brokerId) {
+        return nodes.keySet().stream().allMatch(other -> isLinked(brokerId, other));
+    }
+
     boolean isOneAkkaCluster() {
         return nodes.values().stream()
                 .allMatch(node -> node.state.generation() == decisions.generation()
@@ -295,5 +299,13 @@ final class SimulatedMembership {
 
     private Node node(int brokerId) {
         return Objects.requireNonNull(nodes.get(brokerId));
+    }
+
+    @Override
+    public String toString() {
+        return decisions + ", restarts " + restarts
+                + nodes.values().stream()
+                        .map(node -> "\n" + node.id + " " + node.state + " " + node.members(Status.UP))
+                        .collect(Collectors.joining());
     }
 }

@@ -34,7 +34,7 @@ final class MessageFilter {
         this.core = core;
     }
 
-    /** Returns the message in a frame. If it is invalid, closes the connection and returns empty. */
+    /** Returns the message in a frame. If it is invalid, rejects the frame and returns empty. */
     Optional<Message> decode(InboundFrame frame) {
         try {
             Message message = frame.toRaftMessage();

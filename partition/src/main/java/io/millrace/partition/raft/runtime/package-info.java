@@ -6,7 +6,7 @@
  *    owner ---------------&gt; RaftActor ---------------------&gt; LogWriter
  *          &lt;--------------- (RaftCore) &lt;-------------------- (blocking dispatcher)
  *             RaftEvent      |     |       durable up to i
- *                      journal     peers, over raft.transport or Artery
+ *                      journal     peers, over raft.transport
  * </pre>
  *
  * <p>The owner gives the entries their meaning: it is either a partition replica or a replica of the cluster metadata.

@@ -193,9 +193,6 @@ final class InboundConnection extends ChannelInboundHandlerAdapter {
         public void reject(String problem) {
             connection.rejections.onInvalidMessage(
                     "broker " + header.from() + " through " + connection.remote, problem);
-            if (header.relays() == 0) {
-                connection.close();
-            }
         }
     }
 }

@@ -17,7 +17,7 @@ public interface InboundFrame {
     /** Reports that the frame has left the receiver's queue. Must be called at most once. */
     void release();
 
-    /** Counts and logs an invalid frame, and closes the connection unless the frame was relayed. */
+    /** Counts and logs an invalid frame. The connection stays open, because other groups share it. */
     void reject(String problem);
 
     /**

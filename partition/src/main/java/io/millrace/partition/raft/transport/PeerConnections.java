@@ -274,7 +274,9 @@ public final class PeerConnections implements PeerTransport, Closeable {
         if (connection == null) {
             return false;
         }
-        if (connection.queuedBytes(header.group()) > settings.limits().queueBytesMax()) {
+        // Relayed frames must not displace this broker's own, so they get only half of a lane.
+        long bytesMax = settings.limits().queueBytesMax() / (header.relays() > 0 ? 2 : 1);
+        if (connection.queuedBytes(header.group()) > bytesMax) {
             framesDropped.increment();
             return false;
         }

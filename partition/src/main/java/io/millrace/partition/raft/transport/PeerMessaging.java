@@ -209,7 +209,7 @@ public final class PeerMessaging extends ActorRefResolver {
         int serializerId = frame.getInt();
         String manifest = LengthPrefixed.getString(frame);
         Object message = SerializationExtension.get(system).deserializeByteBuffer(frame, serializerId, manifest);
-        if (name.startsWith("akka:")) {
+        if (name.startsWith(system.address() + "/")) {
             local.resolveActorRef(name).tell(message);
             return;
         }

@@ -162,7 +162,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         return fixed;
     }
 
-    /** Always writes big-endian. Artery's buffers are little-endian, but those of wrapped messages are not. */
+    /** Always writes big-endian, whatever the order of the given buffer. */
     @Override
     public void toBinary(Object message, ByteBuffer to) {
         ByteOrder order = to.order();

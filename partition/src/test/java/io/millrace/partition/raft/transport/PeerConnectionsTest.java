@@ -156,14 +156,14 @@ class PeerConnectionsTest {
     }
 
     @Test
-    void rejectedFrameClosesTheConnectionUnlessItWasRelayed() throws Exception {
+    void rejectedFrameOfOneGroupLeavesTheConnectionOpen() throws Exception {
         TestPeer receiver = broker(2);
         try (Socket socket = connectWithHandshake(receiver)) {
             write(socket, new FrameHeader(3, 2, 1, GROUP), 3);
             receiver.received.take().reject("too short");
             writeFrame(socket, 3);
             receiver.received.take().reject("too short");
-            awaitClosed(socket);
+            awaitHandled(socket, receiver);
         }
         assertThat(receiver.connections.rejections().messages()).isEqualTo(2);
     }
