@@ -5,11 +5,14 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.fusesource.leveldbjni.JniDBFactory;
 import org.fusesource.leveldbjni.internal.NativeDB;
 import org.iq80.leveldb.DB;
@@ -34,6 +37,15 @@ final class LevelDb implements AutoCloseable {
 
     private static final ReadOptions VERIFY_CHECKSUMS = new ReadOptions().verifyChecksums(true);
     private static final WriteOptions SYNC = new WriteOptions().sync(true);
+
+    private enum Call {
+        GET,
+        ITERATE,
+        SEEK,
+        WRITE
+    }
+
+    private static final Set<Call> CALLED = ConcurrentHashMap.newKeySet();
 
     private final DB db;
     private final LongSupplier freeBytes;
@@ -113,7 +125,7 @@ final class LevelDb implements AutoCloseable {
      *
      * @param freeBytes supplies the current free space on its disk
      */
-    static LevelDb open(File directory, LongSupplier freeBytes) throws IOException {
+    static synchronized LevelDb open(File directory, LongSupplier freeBytes) throws IOException {
         return new LevelDb(JniDBFactory.factory.open(directory, new Options().createIfMissing(true)), freeBytes);
     }
 
@@ -121,7 +133,7 @@ final class LevelDb implements AutoCloseable {
         lock.readLock().lock();
         try {
             checkOpen();
-            return db.get(key, VERIFY_CHECKSUMS);
+            return call(Call.GET, () -> db.get(key, VERIFY_CHECKSUMS));
         } finally {
             lock.readLock().unlock();
         }
@@ -136,8 +148,11 @@ final class LevelDb implements AutoCloseable {
         lock.readLock().lock();
         try {
             checkOpen();
-            try (DBIterator rows = db.iterator(VERIFY_CHECKSUMS)) {
-                rows.seek(from);
+            try (DBIterator rows = call(Call.ITERATE, () -> db.iterator(VERIFY_CHECKSUMS))) {
+                call(Call.SEEK, () -> {
+                    rows.seek(from);
+                    return rows;
+                });
                 while (rows.hasNext() && visitor.test(rows.next())) {
                     // continue until the visitor returns false
                 }
@@ -156,8 +171,10 @@ final class LevelDb implements AutoCloseable {
             checkOpen();
             JournalFreeSpace.check(freeBytes.getAsLong());
             try (WriteBatch batch = db.createWriteBatch()) {
-                content.accept(batch);
-                db.write(batch, SYNC);
+                call(Call.WRITE, () -> {
+                    content.accept(batch);
+                    return db.write(batch, SYNC);
+                });
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -177,6 +194,21 @@ final class LevelDb implements AutoCloseable {
             }
         } finally {
             lock.writeLock().unlock();
+        }
+    }
+
+    /**
+     * Runs the first call of each kind alone in this JVM. The native library then caches field ids through a static
+     * variable, and two threads that do so at once can crash the process. For the same reason, opening is synchronized.
+     */
+    private static <T> T call(Call kind, Supplier<T> operation) {
+        if (CALLED.contains(kind)) {
+            return operation.get();
+        }
+        synchronized (LevelDb.class) {
+            T result = operation.get();
+            CALLED.add(kind);
+            return result;
         }
     }
 
