@@ -59,7 +59,7 @@ import org.junit.jupiter.api.io.TempDir;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class AttackTest {
     private static final String GET_METADATA = "ClusterService/GetMetadata";
-    private static final String STRANGER = "test@stranger:2551";
+    private static final String OTHER_CLUSTER = "another-cluster";
     private static final String LONG_NAME = "x".repeat(249);
     private static final String OK = "0";
     private static final String INVALID_ARGUMENT = "3";
@@ -436,15 +436,15 @@ class AttackTest {
     @Test
     void declaredReplicationFramesTakeNoMemory() throws IOException {
         byte[] prefix = ByteBuffer.allocate(1_000).putInt(80 << 20).array();
-        String member = attacker.addressOf(IMPATIENT);
+        String clusterId = attacker.clusterId();
         long allocated = cluster.allocatedBytes();
 
         for (int i = 0; i < 7; i++) {
             RawConnection withoutHandshake = attacker.replication(VICTIM);
             withoutHandshake.write(prefix);
             withoutHandshake.awaitClosed();
-            attacker.peer(STRANGER, prefix).awaitClosed();
-            attacker.peer(member, prefix).read(1); // the handshake is accepted
+            attacker.peer(OTHER_CLUSTER, prefix).awaitClosed();
+            attacker.peer(clusterId, prefix).read(1); // the handshake is accepted
         }
 
         cluster.assertProducersAreServed();
@@ -453,14 +453,14 @@ class AttackTest {
     }
 
     @Test
-    void malformedRaftMessagesCloseTheConnection() throws IOException {
-        String member = attacker.addressOf(IMPATIENT);
+    void malformedRaftMessagesAreRejected() throws IOException {
+        String clusterId = attacker.clusterId();
         byte[] valid = Attacker.voteRequest(IMPATIENT, 0);
         byte[] unknownType = valid.clone();
         unknownType[0] = 99;
 
-        assertRaftMessageIsRejected(member, Arrays.copyOf(valid, 3));
-        assertRaftMessageIsRejected(member, unknownType);
+        assertRaftMessageIsRejected(clusterId, Arrays.copyOf(valid, 3));
+        assertRaftMessageIsRejected(clusterId, unknownType);
 
         assertThat(cluster.page(VICTIM, "/api/v1/health").toString()).doesNotContain("REPLICA_FAILED");
     }
@@ -469,20 +469,21 @@ class AttackTest {
     @Test
     @Order(Integer.MAX_VALUE)
     void forgedTermsDoNotPreventElections() throws Exception {
-        String member = attacker.addressOf(IMPATIENT);
+        String clusterId = attacker.clusterId();
         long highestAccepted = MessageValidator.termMax(System.currentTimeMillis());
         for (long term : List.of(Long.MAX_VALUE, highestAccepted)) {
-            attacker.sendRaftMessage(STRANGER, Attacker.voteRequest(99, term)).awaitClosed();
-            attacker.sendRaftMessage(STRANGER, Attacker.voteRequest(IMPATIENT, term))
+            attacker.sendRaftMessage(OTHER_CLUSTER, Attacker.voteRequest(99, term))
                     .awaitClosed();
-            assertRaftMessageIsRejected(member, Attacker.voteRequest(99, term));
+            attacker.sendRaftMessage(OTHER_CLUSTER, Attacker.voteRequest(IMPATIENT, term))
+                    .awaitClosed();
+            assertRaftMessageIsRejected(clusterId, Attacker.voteRequest(99, term));
         }
-        assertRaftMessageIsRejected(member, Attacker.voteRequest(IMPATIENT, Long.MAX_VALUE));
-        assertRaftMessageIsRejected(member, Attacker.voteRequest(IMPATIENT, Long.MAX_VALUE - 1));
+        assertRaftMessageIsRejected(clusterId, Attacker.voteRequest(IMPATIENT, Long.MAX_VALUE));
+        assertRaftMessageIsRejected(clusterId, Attacker.voteRequest(IMPATIENT, Long.MAX_VALUE - 1));
         assertThat(term()).isLessThan(highestAccepted);
 
         // The worst message that an impostor can get accepted. It also shows that the others were well-formed.
-        attacker.sendRaftMessage(member, Attacker.voteRequest(IMPATIENT, highestAccepted));
+        attacker.sendRaftMessage(clusterId, Attacker.voteRequest(IMPATIENT, highestAccepted));
         ProcessCluster.await("a leader is elected in a later term", () -> term() > highestAccepted);
         brokersRecover();
 
@@ -492,10 +493,10 @@ class AttackTest {
         before = cluster.baseline();
     }
 
-    private void assertRaftMessageIsRejected(String from, byte[] message) throws IOException {
+    private void assertRaftMessageIsRejected(String clusterId, byte[] message) throws IOException {
         String counter = "millrace_raft_messages_rejected_total";
         long rejected = cluster.metric(counter);
-        attacker.sendRaftMessage(from, message).awaitClosed();
+        attacker.sendRaftMessage(clusterId, message);
         ProcessCluster.await("the message is counted as rejected", () -> cluster.metric(counter) > rejected);
         cluster.assertProducersAreServed();
     }

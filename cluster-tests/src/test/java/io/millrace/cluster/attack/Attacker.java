@@ -75,9 +75,8 @@ final class Attacker implements Closeable {
         return connection;
     }
 
-    /** Returns the address by which a broker identifies itself on the replication port. */
-    String addressOf(int broker) {
-        return "test@127.0.0.1:" + cluster.processes().clusterPort(broker);
+    String clusterId() {
+        return cluster.page(VICTIM, "/api/v1/brokers").path("clusterId").asText();
     }
 
     /** Connects to the replication port without sending anything. */
@@ -86,16 +85,21 @@ final class Attacker implements Closeable {
     }
 
     /**
-     * Sends the victim a handshake that claims the given address, followed by more bytes. One write carries both,
-     * because the victim closes this connection when the real owner of the address reconnects.
+     * Sends the victim a handshake that claims to be from another broker, followed by more bytes. One write carries both,
+     * because the victim closes this connection when the real broker reconnects.
      */
-    RawConnection peer(String from, byte[] more) throws IOException {
+    RawConnection peer(String clusterId, byte[] more) throws IOException {
         ByteArrayOutputStream handshake = new ByteArrayOutputStream();
         DataOutputStream out = new DataOutputStream(handshake);
-        out.writeBytes("MRL1");
-        out.writeUTF(cluster.page(VICTIM, "/api/v1/brokers").path("clusterId").asText());
-        out.writeUTF(from);
-        out.writeUTF(addressOf(VICTIM));
+        out.writeBytes("MRL2");
+        out.writeInt(clusterId.length());
+        out.writeBytes(clusterId);
+        out.writeInt(AttackedCluster.IMPATIENT);
+        out.writeLong(4711); // boot id
+        out.writeInt("127.0.0.1".length());
+        out.writeBytes("127.0.0.1");
+        out.writeInt(cluster.processes().replicationPort(AttackedCluster.IMPATIENT));
+        out.writeInt(VICTIM);
         RawConnection connection = replication(VICTIM);
         connection.write(ByteBuffer.allocate(Integer.BYTES + handshake.size() + more.length)
                 .putInt(handshake.size())
@@ -106,14 +110,17 @@ final class Attacker implements Closeable {
     }
 
     /** Sends a message to the victim's replica of the replicated partition, on a new connection. */
-    RawConnection sendRaftMessage(String from, byte[] message) throws IOException {
+    RawConnection sendRaftMessage(String clusterId, byte[] message) throws IOException {
         long topicId =
                 cluster.page(VICTIM, "/api/v1/topics/" + REPLICATED).path("id").asLong();
-        int frameBytes = Long.BYTES + Integer.BYTES + message.length;
+        int frameBytes = 3 * Integer.BYTES + 1 + Long.BYTES + message.length;
         return peer(
-                from,
+                clusterId,
                 ByteBuffer.allocate(Integer.BYTES + frameBytes)
                         .putInt(frameBytes)
+                        .putInt(AttackedCluster.IMPATIENT)
+                        .putInt(VICTIM)
+                        .put((byte) 0) // relays
                         .putLong(topicId)
                         .putInt(0) // partition
                         .put(message)
