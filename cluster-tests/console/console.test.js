@@ -317,7 +317,7 @@ test('the topology names a broken link', async () => {
   await on(await newPage(), async () => {
     await open('', 1).then(logInAsAdmin).then(() => see('3 of 3'));
     // PartialFailureTest cuts a real link. The quickstart has no proxy, so this adds the problem to a real response.
-    const status = await page.evaluate(() => fetch('/api/v1/status').then(response => response.json()));
+    const status = await page.waitForResponse('**/api/v1/status').then(response => response.json());
     const affected = [{ subject: 'link between brokers 1 and 2', detail: 'its traffic is relayed by broker 3' }];
     await follow('Topology');
     status.problems.push({ problem: 'LINK_DOWN', severity: 'WARNING', count: 1, affected });

@@ -161,7 +161,7 @@ class ControllerTest {
         commit(claim);
         register(2);
         assertThat(replies.expectMessageClass(ControllerReply.Unavailable.class).problem())
-                .contains("all registered brokers are unreachable");
+                .contains("too many brokers are unreachable");
     }
 
     @Test
