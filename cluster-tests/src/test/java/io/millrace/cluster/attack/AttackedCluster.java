@@ -209,7 +209,10 @@ final class AttackedCluster implements AutoCloseable {
         for (int id : BROKERS) {
             String log = logSince(before, id);
             assertThat(log).doesNotContain("\tat ", " ERROR ");
-            assertThat(log.lines()).hasSizeLessThanOrEqualTo(linesMax);
+            // An impostor displaces the real broker's connection. The resulting changes of state are never suppressed.
+            assertThat(log.lines()
+                            .filter(line -> !line.contains(" PeerMonitor ") && !line.contains(", led by broker ")))
+                    .hasSizeLessThanOrEqualTo(linesMax);
         }
     }
 

@@ -14,7 +14,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
@@ -181,16 +183,13 @@ class PartialFailureTest {
     private static Set<Integer> advertisedBrokers(ProcessCluster cluster, int id) {
         Admin admin = Admin.create(kafkaConfig(cluster, id));
         try {
-            return admin
-                    .describeCluster()
-                    .nodes()
-                    .toCompletionStage()
-                    .toCompletableFuture()
-                    .completeOnTimeout(List.of(), 5, TimeUnit.SECONDS)
-                    .join()
-                    .stream()
+            return admin.describeCluster().nodes().get(5, TimeUnit.SECONDS).stream()
                     .map(Node::id)
                     .collect(Collectors.toSet());
+        } catch (TimeoutException e) {
+            return Set.of();
+        } catch (InterruptedException | ExecutionException e) {
+            throw new AssertionError(e);
         } finally {
             admin.close(Duration.ZERO);
         }
