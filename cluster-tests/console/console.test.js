@@ -313,6 +313,20 @@ test('deleting a topic needs its name', async () => {
   await see('Unknown topic');
 });
 
+test('the topology names a broken link', async () => {
+  await on(await newPage(), async () => {
+    await open('', 1).then(logInAsAdmin).then(() => see('3 of 3'));
+    // PartialFailureTest cuts a real link. The quickstart has no proxy, so this adds the problem to a real response.
+    const status = await page.waitForResponse('**/api/v1/status').then(response => response.json());
+    const affected = [{ subject: 'link between brokers 1 and 2', detail: 'its traffic is relayed by broker 3' }];
+    await follow('Topology');
+    status.brokers[0].health.problems.push({ problem: 'LINK_DOWN', severity: 'WARNING', count: 1, affected });
+    await page.route('**/api/v1/status', route => route.fulfill({ json: status }));
+    await see('The link between brokers 1 and 2 is down');
+    await page.close();
+  });
+});
+
 test('the topology follows the loss of a broker', async () => {
   const onFirstBroker = await newPage();
   await on(onFirstBroker, () => open('', 1).then(logInAsAdmin).then(() => see('3 of 3')));
