@@ -31,6 +31,7 @@ import io.millrace.broker.listener.http.BrowserSessions;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
+import io.millrace.broker.observability.health.Finding;
 import io.millrace.broker.observability.health.HealthMonitor;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.Readiness;
@@ -61,6 +62,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.UUID;
+import java.util.function.Supplier;
 
 /**
  * The wiring of the services that handle requests from clients and operators, on top of the {@link CoreServices}:
@@ -270,6 +272,8 @@ final class RequestServices {
                 PeerMessaging.of(context.getSystem()));
         TlsMonitoring tls = new TlsMonitoring(settings, resources.tls());
         tls.register(resources.metrics().tls());
+        List<Supplier<List<Finding>>> checks = new ArrayList<>();
+        checks.add(() -> tls.findings(Instant.now()));
         HealthMonitor.Sources sources = new HealthMonitor.Sources(
                 settings.brokerId(),
                 resources.readiness(),
@@ -282,7 +286,7 @@ final class RequestServices {
                 shared.diskReport(),
                 FileDescriptors::ofProcess,
                 resources.connections().limits()::reached,
-                () -> tls.findings(Instant.now()),
+                List.copyOf(checks),
                 resources.connections().peers()::routes,
                 shared.clocks());
         return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));

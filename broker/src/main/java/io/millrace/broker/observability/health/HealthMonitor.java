@@ -63,7 +63,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
             DiskReport disk,
             Supplier<FileDescriptors> files,
             Supplier<List<String>> connectionLimitsReached,
-            Supplier<List<Finding>> tlsFindings,
+            List<Supplier<List<Finding>>> componentChecks,
             Supplier<Map<Integer, PeerRoute>> routes,
             ClusterClock clocks) {}
 
@@ -176,7 +176,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
                 sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));
         List<Finding> findings = new ArrayList<>(result.findings());
-        findings.addAll(sources.tlsFindings().get());
+        sources.componentChecks().forEach(check -> findings.addAll(check.get()));
         findings.addAll(HealthCheck.brokenLinks(
                 sources.brokerId(), sources.routes().get().values()));
         HealthReport report = history.report(sources.brokerId(), clock.instant(), findings, result.statistics());
