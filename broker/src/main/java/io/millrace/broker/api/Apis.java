@@ -137,7 +137,7 @@ public record Apis(
         ExceptionMapper errors = new ExceptionMapper(backend.errors());
         AccessControl access = backend.access();
         RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
-        LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId());
+        LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId(), backend.suspected());
         ProduceApi produce = new ProduceApi(
                 access,
                 backend.quotas().produce(),
@@ -244,7 +244,7 @@ public record Apis(
                         errors,
                         settings.partition().fetchBytesMax(),
                         executor),
-                new MetadataApi(access, backend.topics(), leaders, backend.alive(), backend.suspected(), executor),
+                new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
                 new SchedulerApi(
                         access,
                         backend.quotas().produce(),

@@ -93,9 +93,8 @@ public final class ClassicGroupApi {
     }
 
     private CompletionStage<CoordinatorAddress> coordinator(String group, RequestContext context) {
-        return groups.locate(group, timeouts.timeoutMillis(context)).thenApply(partition -> leaders.leaders()
-                .leaderOf(partition)
-                .filter(leader -> leader.readyRef() != null && leader.broker().isPresent())
+        return groups.locate(group, timeouts.timeoutMillis(context)).thenApply(partition -> leaders.advertisedLeader(
+                        partition)
                 .flatMap(leader -> topics.metadata().broker(leader.broker().getAsInt()))
                 .map(broker -> new CoordinatorAddress(
                         broker.brokerId(),

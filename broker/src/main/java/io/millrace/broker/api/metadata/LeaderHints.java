@@ -2,19 +2,32 @@ package io.millrace.broker.api.metadata;
 
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
+import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.IntPredicate;
 
 /**
  * The source of leader hints for clients. A broker that does not lead a partition forwards the request, and without a
  * hint the client would not notice the extra hop.
  *
  * @param broker the id of this broker
+ * @param suspected tests whether a broker has begun to be silent
  */
-public record LeaderHints(LeaderView leaders, int broker) {
+public record LeaderHints(LeaderView leaders, int broker, IntPredicate suspected) {
+
+    /**
+     * Returns the leader to which clients may be sent. A silent one is left out before its partition elects another,
+     * because a client that connects to a frozen broker waits for a whole request or handshake timeout.
+     */
+    public Optional<Leader> advertisedLeader(PartitionKey partition) {
+        return leaders.readyLeaderOf(partition)
+                .filter(leader -> leader.broker().stream().anyMatch(suspected.negate()));
+    }
     /** Returns the leader if it is on another broker and accepts requests. */
     public OptionalInt remoteLeader(PartitionTarget partition) {
-        return leaders.readyLeaderOf(partition.key())
+        return advertisedLeader(partition.key())
                 .map(Leader::broker)
                 .filter(leader -> !leader.equals(OptionalInt.of(broker)))
                 .orElse(OptionalInt.empty());

@@ -61,25 +61,15 @@ public final class MetadataApi {
     private final TopicLookup topics;
     private final LeaderHints leaders;
     private final IntPredicate alive;
-    private final IntPredicate suspected;
     private final Executor nextCheck;
 
-    /**
-     * @param suspected tests whether a broker has begun to be silent. It is then left out, before its partitions elect new
-     *     leaders, because a client that connects to a frozen broker waits for a whole request timeout.
-     */
     public MetadataApi(
-            AccessControl access,
-            TopicLookup topics,
-            LeaderHints leaders,
-            IntPredicate alive,
-            IntPredicate suspected,
-            Executor executor) {
+            AccessControl access, TopicLookup topics, LeaderHints leaders, IntPredicate alive, Executor executor) {
+
         this.access = access;
         this.topics = topics;
         this.leaders = leaders;
-        this.alive = alive.and(suspected.negate());
-        this.suspected = suspected;
+        this.alive = alive.and(leaders.suspected().negate());
         this.nextCheck = CompletableFuture.delayedExecutor(ELECTION_CHECK_MILLIS, TimeUnit.MILLISECONDS, executor);
     }
 
@@ -168,12 +158,9 @@ public final class MetadataApi {
     }
 
     private Optional<CurrentLeader> leader(long topicId, int partition) {
-        return leaders.leaders()
-                .readyLeaderOf(new PartitionKey(topicId, partition))
-                .filter(leader -> !suspected.test(leader.broker().orElseThrow()))
-                .map(leader -> {
-                    int broker = leader.broker().orElseThrow();
-                    return new CurrentLeader(broker, (int) leader.term(), broker == leaders.broker());
-                });
+        return leaders.advertisedLeader(new PartitionKey(topicId, partition)).map(leader -> {
+            int broker = leader.broker().orElseThrow();
+            return new CurrentLeader(broker, (int) leader.term(), broker == leaders.broker());
+        });
     }
 }

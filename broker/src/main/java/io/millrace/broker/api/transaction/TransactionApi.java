@@ -248,9 +248,8 @@ public final class TransactionApi {
     /** Returns the coordinator of a transactional id. The first call in a cluster creates {@code __transactions}. */
     public CompletionStage<CoordinatorAddress> coordinatorOf(String id, RequestContext context) {
         require(context, Operation.DESCRIBE, id);
-        return coordinators.coordinatorOf(id, deadline(context)).thenApply(partition -> leaders.leaders()
-                .readyLeaderOf(partition)
-                .filter(leader -> leader.broker().isPresent())
+        return coordinators.coordinatorOf(id, deadline(context)).thenApply(partition -> leaders.advertisedLeader(
+                        partition)
                 .flatMap(leader -> topics.metadata().broker(leader.broker().getAsInt()))
                 .map(broker -> new CoordinatorAddress(
                         broker.brokerId(),

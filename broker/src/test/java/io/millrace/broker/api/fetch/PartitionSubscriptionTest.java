@@ -97,7 +97,7 @@ class PartitionSubscriptionTest {
                     () -> Long.MAX_VALUE,
                     () -> 100,
                     RequestListener.NONE),
-            new LeaderHints(new LeaderView(), 1),
+            new LeaderHints(new LeaderView(), 1, broker -> false),
             new RequestTimeouts(
                     SettingsLoader.load(Optional.empty(), Map.of(), Map.of("millrace.client.request-timeout", "100 ms"))
                             .clientListener()),
