@@ -117,6 +117,17 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'millrace_problems{instance="a",problem="CAPACITY_LOW"}', values: 1x30}
+      - {series: 'millrace_problems{instance="healthy",problem="CAPACITY_LOW"}', values: 0x30}
+    alert_rule_test: [{alertname: MillraceCapacityLow, eval_time: 4m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="MillraceCapacityLow",severity="warning",instance="a"}', value: 1}
+
+  - interval: 1m
+    input_series:
       - {series: 'millrace_share_messages_total{job="millrace",outcome="dead_lettered"}', values: 0 1x30}
       - {series: 'millrace_share_messages_total{job="healthy",outcome="dead_lettered"}', values: 7x30}
       - {series: 'millrace_share_messages_total{job="healthy",outcome="retried"}', values: 0+1x30}

@@ -36,7 +36,7 @@ groups:
           description: Start the voters that are down, or repair the network between them.
 
       - alert: MillraceHealthProblem
-        expr: max by (job, problem) (millrace_problems{problem!~"BROKER_.*|NO_LEADER|UNDER_REPLICATED"}) > 0
+        expr: max by (job, problem) (millrace_problems{problem!~"BROKER_.*|CAPACITY_LOW|NO_LEADER|UNDER_REPLICATED"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -68,6 +68,14 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value }} records behind in {{ $labels.topic }}."
           description: Check its members with 'millrace group describe'. Restart or add consumers.
+
+      - alert: MillraceCapacityLow
+        expr: max by (instance) (millrace_problems{problem="CAPACITY_LOW"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A limit or a principal's fair share of it is 80% used on {{ $labels.instance }}."
+          description: The broker's /api/v1/health names the capacity and the principal.
 
       - alert: MillraceTransactionOpenTooLong
         expr: millrace_transactions_oldest_age_seconds > 300

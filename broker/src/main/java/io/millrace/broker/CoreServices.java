@@ -216,6 +216,7 @@ final class CoreServices {
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
                 CoordinatorSettings.Limits.withCheckpointBytes(LocalReplicaHost.GROUPS_SEGMENT_BYTES),
+                resources.metrics().capacities(),
                 reason -> Objects.requireNonNull(unreadable.get(reason)).increment());
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));

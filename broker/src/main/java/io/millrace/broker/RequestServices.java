@@ -11,6 +11,7 @@ import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
+import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
@@ -34,6 +35,7 @@ import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.Finding;
 import io.millrace.broker.observability.health.HealthMonitor;
 import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.observability.health.Problem;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerGauges;
 import io.millrace.broker.observability.metrics.RequestMeters;
@@ -273,6 +275,10 @@ final class RequestServices {
         TlsMonitoring tls = new TlsMonitoring(settings, resources.tls());
         tls.register(resources.metrics().tls());
         List<Supplier<List<Finding>>> checks = new ArrayList<>();
+        checks.add(() -> resources.metrics().capacities().fullest().stream()
+                .filter(CapacityUsage::isLow)
+                .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
+                .toList());
         checks.add(() -> tls.findings(Instant.now()));
         HealthMonitor.Sources sources = new HealthMonitor.Sources(
                 settings.brokerId(),

@@ -207,6 +207,15 @@ public sealed interface ApiError {
     record TooManyGroups(String group, int limit) implements ApiError {}
 
     /**
+     * The principal has used up its fair share of a capacity.
+     *
+     * @param needed what the principal would hold after the request
+     * @param cause the error for the exhausted total, which determines the reason
+     */
+    record FairShareExceeded(String capacity, String principal, long needed, long share, ApiError cause)
+            implements ApiError {}
+
+    /**
      * The caller may not perform the operation.
      *
      * @param resource the resource's name; empty for the cluster, and if the caller may not learn the name

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.request;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Authorizer;
@@ -40,6 +41,11 @@ public final class AccessControl {
     public boolean allows(RequestContext caller, Operation operation, Resource resource) {
         caller.session().checkValid();
         return authorizer.allows(caller.principal(), address(caller), operation, resource);
+    }
+
+    /** Returns the caller as the owner of what it creates. */
+    public Owner owner(RequestContext caller) {
+        return Owner.of(caller.principal(), authorizer.isSuperUser(caller.principal()));
     }
 
     /** Returns a filter for the names of the topics that the caller may describe. */

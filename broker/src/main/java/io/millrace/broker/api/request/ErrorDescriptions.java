@@ -60,11 +60,22 @@ public final class ErrorDescriptions {
         return describe(error).reason().name();
     }
 
+    private static ErrorDescription describeFairShare(ApiError.FairShareExceeded f) {
+        ErrorDescription full = describe(f.cause());
+        String message = escape(f.principal()) + " has used up its fair share of " + f.capacity() + ": it needs "
+                + f.needed() + ", and may hold " + f.share()
+                + ", which is half of what other principals leave free. Delete or release what it no longer needs";
+        return new ErrorDescription(full.code(), full.reason(), message, full.data(), full.retryDelay())
+                .with("capacity", f.capacity());
+    }
+
     public static ErrorDescription describe(ApiError apiError) {
         if (apiError instanceof ApiError.MessagesRejected f) {
             return describe(f.first());
         } else if (apiError instanceof ApiError.InvalidRecord f) {
             return describe(f.cause()).with("record_index", f.index());
+        } else if (apiError instanceof ApiError.FairShareExceeded f) {
+            return describeFairShare(f);
         } else if (apiError instanceof ApiError.UnknownTopic f) {
             return description(
                             Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, "there is no topic '" + escape(f.topic()) + "'")

@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -106,6 +107,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private final ActorRef<MetadataView.State> metadataUpdates;
     private final WritePipeline writes;
     private final Map<Object, Deferred<P>> deferred = new HashMap<>();
+    private final List<Runnable> capacityRemovals = new ArrayList<>();
 
     // At most one of these two is set. Neither is set between a failure and the next attempt to load.
     private @Nullable Loading loading;
@@ -267,6 +269,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         loading = null;
         Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
         serving = current;
+        machine.capacities().forEach(this::publish);
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
         apply(current, machine.metadataChanged(metadata.metadata(), nowMillis()));
         whenReady.run();
@@ -281,7 +284,13 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         timers.startSingleTimer(Timer.LOAD, delay);
     }
 
+    private void publish(Capacity capacity) {
+        capacityRemovals.add(settings.capacities().register(capacity::usage));
+    }
+
     private void stopServing() {
+        capacityRemovals.forEach(Runnable::run);
+        capacityRemovals.clear();
         if (serving != null) {
             type.onUnloaded(serving.machine());
             serving = null;
@@ -335,16 +344,16 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
             caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
             return;
         }
-        C command;
+        CoordinatorJson.Call<C> call;
         try {
-            command = type.messages().decodeCommand(request.request());
+            call = type.messages().decodeCall(request.request());
         } catch (IllegalArgumentException e) {
             getContext().getLog().warn("Received a command for {} that this version cannot decode", replica, e);
             respond(caller, type.rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")));
             return;
         }
         try {
-            Decision<R, P> decision = current.machine().handle(command, nowMillis());
+            Decision<R, P> decision = current.machine().handle(call.command(), call.caller(), nowMillis());
             apply(current, decision.change());
             if (decision.deferral().isPresent()) {
                 defer(caller, decision.reply(), decision.deferral().get(), request.maxWaitMillis());

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.runtime;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -39,6 +40,7 @@ public final class CoordinatorClient<C, P> {
     private final Supplier<ClusterMetadata> metadata;
     private final PartitionGateway gateway;
     private final ControllerClient controller;
+    private final Owner caller;
 
     /** @param metadata supplies the cluster metadata, and throws if this broker has not loaded it yet */
     public CoordinatorClient(
@@ -47,11 +49,27 @@ public final class CoordinatorClient<C, P> {
             Supplier<ClusterMetadata> metadata,
             PartitionGateway gateway,
             ControllerClient controller) {
+        this(topicName, messages, metadata, gateway, controller, Owner.NONE);
+    }
+
+    private CoordinatorClient(
+            String topicName,
+            CoordinatorJson<C, P> messages,
+            Supplier<ClusterMetadata> metadata,
+            PartitionGateway gateway,
+            ControllerClient controller,
+            Owner caller) {
         this.topicName = topicName;
         this.messages = messages;
         this.metadata = metadata;
         this.gateway = gateway;
         this.controller = controller;
+        this.caller = caller;
+    }
+
+    /** Returns a client that sends its commands on behalf of a principal. */
+    public CoordinatorClient<C, P> as(Owner principal) {
+        return new CoordinatorClient<>(topicName, messages, metadata, gateway, controller, principal);
     }
 
     /** Returns the internal topic, if this broker knows of it. */
@@ -109,7 +127,7 @@ public final class CoordinatorClient<C, P> {
         // End the wait before the deadline, so that the caller gets a reply instead of a timeout.
         long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
         PartitionRequest request = new PartitionRequest.Coordinate(
-                messages.encodeCommand(command), now + wait, kind != CommandKind.WRITE, kind != CommandKind.READ);
+                messages.encodeCall(command, caller), now + wait, kind != CommandKind.WRITE, kind != CommandKind.READ);
         return gateway.send(new PartitionTarget(topic.name(), topic.id(), partition), request, deadlineMillis)
                 .response()
                 .handle((reply, thrown) -> {

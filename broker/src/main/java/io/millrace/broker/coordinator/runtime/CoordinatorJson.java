@@ -11,10 +11,12 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -51,6 +53,9 @@ public final class CoordinatorJson<C, P> {
         @JsonValue
         abstract byte[] toByteArray();
     }
+
+    /** A command with its caller, which is encoded as an optional second JSON value. */
+    public record Call<C>(C command, Owner caller) {}
 
     private final Class<C> commands;
     private final Class<P> replies;
@@ -97,6 +102,28 @@ public final class CoordinatorJson<C, P> {
 
     public Payload encodeCommand(C command) {
         return encode(command, commands);
+    }
+
+    public Payload encodeCall(C command, Owner caller) {
+        Payload first = encodeCommand(command);
+        if (caller.equals(Owner.NONE)) {
+            return first;
+        }
+        Payload second = encode(caller, Owner.class);
+        return Payload.wrap(ByteBuffer.allocate(first.sizeBytes() + second.sizeBytes())
+                .put(first.array(), first.arrayOffset(), first.sizeBytes())
+                .put(second.array(), second.arrayOffset(), second.sizeBytes())
+                .array());
+    }
+
+    /** @throws IllegalArgumentException if the input is not a command that this version knows */
+    public Call<C> decodeCall(Payload payload) {
+        try (var parser = json.createParser(payload.array(), payload.arrayOffset(), payload.sizeBytes())) {
+            C command = json.readValue(parser, commands);
+            return new Call<>(command, parser.nextToken() == null ? Owner.NONE : json.readValue(parser, Owner.class));
+        } catch (IOException e) {
+            throw new IllegalArgumentException("cannot decode a " + commands.getSimpleName(), e);
+        }
     }
 
     public Payload encodeReply(P reply) {

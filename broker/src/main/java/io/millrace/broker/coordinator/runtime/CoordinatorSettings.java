@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.runtime;
 
+import io.millrace.broker.capacity.CapacityRegistry;
 import io.millrace.controller.quorum.MetadataView;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -16,6 +17,7 @@ public record CoordinatorSettings(
         LongSupplier monotonicMillis,
         LongSupplier wallMillis,
         Limits limits,
+        CapacityRegistry capacities,
         Consumer<Unreadable> onUnreadable) {
     /** The reason why a record cannot be replayed. */
     public enum Unreadable {

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.runtime;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.List;
 import java.util.Optional;
@@ -15,7 +17,18 @@ import java.util.OptionalLong;
  * <p>Times are milliseconds on the broker's monotonic clock. Only one thread calls a state machine at a time.
  */
 public interface CoordinatorStateMachine<C, R, P> {
+    /** Handles a command that no principal has sent, such as the result of an effect. */
     Decision<R, P> handle(C command, long nowMillis);
+
+    /** Handles a command on behalf of a principal. */
+    default Decision<R, P> handle(C command, Owner caller, long nowMillis) {
+        return handle(command, nowMillis);
+    }
+
+    /** Returns the limits that principals share. The runtime publishes them while the state machine is loaded. */
+    default List<Capacity> capacities() {
+        return List.of();
+    }
 
     /** Handles new cluster metadata. Also called once after loading, before the first command. */
     StateChange<R, P> metadataChanged(ClusterMetadata metadata, long nowMillis);

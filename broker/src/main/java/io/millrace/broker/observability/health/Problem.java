@@ -78,6 +78,10 @@ public enum Problem {
             Severity.WARNING,
             "Raise the open file limit (ulimit -n, or LimitNOFILE in systemd; allow three per replica) and"
                     + " restart the broker. At the limit, replicas fail and clients cannot connect."),
+    CAPACITY_LOW(
+            Severity.WARNING,
+            "At least 80% of a limit, or of one principal's fair share of it, is in use. Delete what is no longer"
+                    + " needed, or stop the client that holds it (see docs/reference/limits.md)."),
     CONNECTION_LIMIT_REACHED(
             Severity.WARNING,
             "The port rejects new connections until others close. Find the clients that hold them (the broker's"

@@ -14,6 +14,7 @@ import io.micrometer.core.instrument.binder.system.UptimeMetrics;
 import io.micrometer.core.instrument.config.MeterFilter;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.millrace.broker.capacity.CapacityRegistry;
 import io.millrace.broker.coordinator.route.RouteCoordinator;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.time.Duration;
@@ -32,6 +33,8 @@ public final class BrokerMetrics implements AutoCloseable {
     private final RequestMeters requests;
     private final ReplicaMeters replicas;
     private final ClientPortMeters clientPort = new ClientPortMeters(registry);
+    private final CapacityRegistry capacities = new CapacityRegistry();
+    private final CapacityMeters capacityMeters = new CapacityMeters(registry);
     private final Timer journalFsyncs;
     private volatile @Nullable BrokerGauges gauges;
 
@@ -87,6 +90,11 @@ public final class BrokerMetrics implements AutoCloseable {
         RouteMeters.register(registry, routes);
     }
 
+    /** Returns the registry whose capacities get gauges and the health problem CAPACITY_LOW. */
+    public CapacityRegistry capacities() {
+        return capacities;
+    }
+
     public TlsMeters tls() {
         return new TlsMeters(registry);
     }
@@ -135,6 +143,7 @@ public final class BrokerMetrics implements AutoCloseable {
         if (current != null) {
             current.refresh();
         }
+        capacityMeters.refresh(capacities.fullest());
         return registry.scrape();
     }
 

@@ -1789,6 +1789,7 @@ components:
             - BROKER_DOWN
             - DISK_LOW
             - FILE_DESCRIPTORS_LOW
+            - CAPACITY_LOW
             - CONNECTION_LIMIT_REACHED
             - CERTIFICATE_EXPIRED
             - CERTIFICATE_EXPIRING

@@ -11,6 +11,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.CaughtUpView;
+import io.millrace.broker.capacity.CapacityRegistry;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
@@ -102,6 +103,7 @@ class GroupCoordinatorTest {
                         () -> nowMillis,
                         () -> 0,
                         new CoordinatorSettings.Limits(checkpointBytes, 1, 16 << 20, 100),
+                        new CapacityRegistry(),
                         reason -> {}),
                 ready::incrementAndGet));
     }

@@ -9,6 +9,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.CaughtUpView;
+import io.millrace.broker.capacity.CapacityRegistry;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Attempt;
 import io.millrace.broker.coordinator.runtime.KeyValueCoordinator.Await;
@@ -81,6 +82,7 @@ class CoordinatorActorTest {
                 () -> 0,
                 () -> 0,
                 new CoordinatorSettings.Limits(checkpointBytes, 2, 1 << 20, 2),
+                new CapacityRegistry(),
                 unreadable::add);
         coordinator = KIT.spawn(CoordinatorActor.create(
                 TYPE, new ReplicaId(TYPE.topic(), 5, 0, 1), TERM, partition.ref(), settings, () -> {}));

@@ -77,6 +77,14 @@ class GrpcErrorsTest {
                         false,
                         "field",
                         "record_index"),
+                row(
+                        new ApiError.FairShareExceeded(
+                                "c", "User:eve", 3, 2, new ApiError.InvalidRequest("f", "wrong")),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_REQUEST,
+                        false,
+                        "field",
+                        "capacity"),
                 row(new ApiError.UnknownBroker(9), Code.NOT_FOUND, ErrorReason.UNKNOWN_BROKER, false, "broker"),
                 row(
                         new ApiError.ReassignmentRefused("no"),

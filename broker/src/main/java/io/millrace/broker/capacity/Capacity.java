@@ -1,0 +1,96 @@
+package io.millrace.broker.capacity;
+
+import io.millrace.broker.error.ApiError;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+
+/**
+ * A limit that principals share, with the amount that each of them holds.
+ *
+ * <p>A principal may take another unit only while it holds less than what remains free (Choudhury and Hahne, "Dynamic
+ * queue length thresholds for shared-memory packet switches", 1998). Its fair share is therefore half of what the
+ * others leave: the first principal gets at most half of the limit, and the next one a quarter.
+ *
+ * <p>Deterministic and thread-safe, so a state machine can own it while metrics read it. There is one entry for each
+ * principal that holds something.
+ */
+public final class Capacity {
+    private final String name;
+    private final LongSupplier limit;
+    private final Map<String, Long> held = new HashMap<>();
+    private long used;
+
+    /** @param name the metric label, such as {@code share_groups} */
+    public Capacity(String name, long limit) {
+        this(name, () -> limit);
+    }
+
+    /** Creates a capacity whose limit is a dynamic setting. */
+    public Capacity(String name, LongSupplier limit) {
+        this.name = name;
+        this.limit = limit;
+    }
+
+    /** Returns the most that a principal may hold while all others together hold the given amount. */
+    public static long fairShare(long limit, long heldByOthers) {
+        long rest = Math.max(0, limit - heldByOthers);
+        return rest - rest / 2;
+    }
+
+    /** Counts an amount without checking the limit. A negative amount releases what the same owner has added. */
+    public synchronized void add(Owner owner, long amount) {
+        used += amount;
+        if (!owner.exempt() && held.merge(owner.principal(), amount, Long::sum) == 0) {
+            held.remove(owner.principal());
+        }
+    }
+
+    /** Counts an amount if the owner may take it, and returns whether it did. */
+    public synchronized boolean tryAdd(Owner owner, long amount) {
+        boolean allowed = amount <= available(owner);
+        if (allowed) {
+            add(owner, amount);
+        }
+        return allowed;
+    }
+
+    /** Returns how much more the owner may take. It is never negative. */
+    public synchronized long available(Owner owner) {
+        long own = heldBy(owner);
+        return Math.max(0, owner.exempt() ? limit.getAsLong() - used : fairShare(limit.getAsLong(), used - own) - own);
+    }
+
+    /**
+     * Returns the error if the owner may not take an amount. It counts nothing.
+     *
+     * @param full the error for an exhausted total; an exhausted share is reported with the same reason
+     */
+    public synchronized Optional<ApiError> check(Owner owner, long amount, ApiError full) {
+        if (amount <= available(owner)) {
+            return Optional.empty();
+        } else if (amount > limit.getAsLong() - used) {
+            return Optional.of(full);
+        }
+        long own = heldBy(owner);
+        return Optional.of(new ApiError.FairShareExceeded(
+                name, owner.principal(), own + amount, fairShare(limit.getAsLong(), used - own), full));
+    }
+
+    public synchronized long used() {
+        return used;
+    }
+
+    /** Returns a snapshot. It takes time linear in the number of owners. */
+    public synchronized CapacityUsage usage() {
+        Map.Entry<String, Long> largest = held.entrySet().stream()
+                .max(Map.Entry.<String, Long>comparingByValue().thenComparing(Map.Entry.comparingByKey()))
+                .orElse(Map.entry("", 0L));
+        return new CapacityUsage(name, used, limit.getAsLong(), largest.getKey(), largest.getValue());
+    }
+
+    private long heldBy(Owner owner) {
+        return held.getOrDefault(owner.principal(), 0L);
+    }
+}

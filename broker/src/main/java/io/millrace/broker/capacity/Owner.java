@@ -1,0 +1,27 @@
+package io.millrace.broker.capacity;
+
+import io.millrace.protocol.security.Principal;
+
+/**
+ * The principal that sends a request, and that owns the state which the request creates.
+ *
+ * @param principal such as {@code User:eve}; empty if there is none
+ * @param exempt whether only the total of a capacity limits the principal, as for a super user
+ */
+public record Owner(String principal, boolean exempt) {
+    /** The broker itself, every caller without security, and the owner of state that was stored without one. */
+    public static final Owner NONE = new Owner("", true);
+
+    public Owner {
+        exempt = exempt || principal.isEmpty();
+    }
+
+    public static Owner of(Principal principal, boolean superUser) {
+        return principal.equals(Principal.ANONYMOUS) ? NONE : new Owner(principal.toString(), superUser);
+    }
+
+    /** Returns whether a caller may act as this owner. State without a principal is open to all callers. */
+    public boolean admits(Owner caller) {
+        return principal.isEmpty() || caller.principal.isEmpty() || principal.equals(caller.principal);
+    }
+}
