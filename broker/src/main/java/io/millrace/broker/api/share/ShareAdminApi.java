@@ -76,7 +76,7 @@ public final class ShareAdminApi {
         return access.change(
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
-                    return coordinators
+                    return backend.coordinators(caller)
                             .alter(group, request.getSettingsMap(), request.getResetList(), backend.deadline(caller))
                             .thenApply(altered -> AlterShareGroupResponse.newBuilder()
                                     .putAllSettings(altered.settings())

@@ -28,6 +28,11 @@ public record ShareBackend(
         RequestTimeouts timeouts,
         LongSupplier nowMillis,
         Executor executor) {
+    /** Returns the client for commands that create state, or that act as a member. */
+    ShareCoordinatorClient coordinators(RequestContext caller) {
+        return coordinators.as(access.owner(caller));
+    }
+
     /** Returns the end of a call on the gateway's clock, in milliseconds. */
     public long deadline(RequestContext caller) {
         return deadline(caller, 0);

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
@@ -42,8 +43,17 @@ public final class ShareCoordinatorClient {
 
     public ShareCoordinatorClient(
             Supplier<ClusterMetadata> metadata, PartitionGateway gateway, ControllerClient controller) {
-        this.coordinators = new CoordinatorClient<>(TopicName.SHARES, MESSAGES, metadata, gateway, controller);
+        this(new CoordinatorClient<>(TopicName.SHARES, MESSAGES, metadata, gateway, controller), gateway);
+    }
+
+    private ShareCoordinatorClient(CoordinatorClient<ShareCommand, ShareReply> coordinators, PartitionGateway gateway) {
+        this.coordinators = coordinators;
         this.gateway = gateway;
+    }
+
+    /** Returns a client that sends its commands on behalf of a principal. */
+    public ShareCoordinatorClient as(Owner caller) {
+        return new ShareCoordinatorClient(coordinators.as(caller), gateway);
     }
 
     /** Joins or stays for 45 s. Waits briefly for the start offsets of new topics. */

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share.state;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
@@ -16,6 +17,9 @@ final class ShareContext {
     Optional<Decision.Deferral> deferral = Optional.empty();
     /** Milliseconds since the epoch. It follows the monotonic clock after loading. */
     long nowMillis;
+
+    /** The sender of the current command. */
+    Owner caller = Owner.NONE;
 
     long lastEffectId;
     long lastWaitId;

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share.state;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredCursor;
 import io.millrace.broker.coordinator.format.StoredDelivery;
 import io.millrace.broker.coordinator.format.StoredDelivery.Status;
@@ -84,6 +85,11 @@ final class ShareGroupState {
             case DAMAGED -> damaged = true;
             default -> throw new IllegalStateException("unexpected record: " + record.getTypeCase());
         }
+    }
+
+    /** Returns the principal that created the group. */
+    Owner owner() {
+        return new Owner(header.getOwner(), header.getOwnerExempt());
     }
 
     static PartitionKey keyOf(StoredCursor cursor) {

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share.state;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.Decision;
@@ -58,6 +59,12 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
 
     @Override
     public Decision<ShareRecord, ShareReply> handle(ShareCommand command, long nowMillis) {
+        return handle(command, Owner.NONE, nowMillis);
+    }
+
+    @Override
+    public Decision<ShareRecord, ShareReply> handle(ShareCommand command, Owner caller, long nowMillis) {
+        context.caller = caller;
         context.nowMillis = nowMillis + wallOffsetMillis;
         context.deferral = Optional.empty();
         ShareReply reply = dispatch(command);
@@ -112,6 +119,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         }
         ShareGroup group = new ShareGroup(name, context);
         groups.put(name, group);
+        header.setOwner(context.caller.principal()).setOwnerExempt(context.caller.exempt());
         group.state.write(header.setWriter("share/" + nonce + "/" + context.nowMillis));
         return dispatch(command);
     }
