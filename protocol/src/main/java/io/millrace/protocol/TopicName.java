@@ -41,7 +41,18 @@ public final class TopicName {
     public static final Set<String> COORDINATOR_TOPICS =
             Set.of(GROUPS, TRANSACTIONS, SHARES, SCHEDULER, SCHEDULER_PAYLOADS, ROUTES);
 
+    /** The suffix that turns a topic's name into the name of its dead-letter topic. */
+    public static final String DEAD_LETTER_SUFFIX = ".dlq";
+
     private TopicName() {}
+
+    /** Returns the topic whose dead letters a topic with this name holds. Neither topic needs to exist. */
+    public static Optional<String> deadLetterSource(String name) {
+        int length = name.length() - DEAD_LETTER_SUFFIX.length();
+        return length > 0 && name.length() <= LENGTH_MAX && name.endsWith(DEAD_LETTER_SUFFIX)
+                ? Optional.of(name.substring(0, length))
+                : Optional.empty();
+    }
 
     /**
      * Validates the name and returns an error message for the user, or empty if the name is valid. Internal names are

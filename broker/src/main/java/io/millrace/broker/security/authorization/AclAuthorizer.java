@@ -3,6 +3,7 @@ package io.millrace.broker.security.authorization;
 import io.millrace.broker.security.AclDecision;
 import io.millrace.broker.security.Authorizer;
 import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
@@ -19,6 +20,7 @@ import java.util.function.Supplier;
  * <ul>
  *   <li>CREATE on the cluster allows creating any topic for which no rule denies it.
  *   <li>WRITE on any topic allows IDEMPOTENT_WRITE on the cluster (KIP-679).
+ *   <li>READ on a dead-letter topic also needs READ on its source, because it holds copies of the source's records.
  *   <li>Only the rules for the cluster apply to internal topics.
  *   <li>Brokers may perform CLUSTER_ACTION and nothing else. No user may perform it, not even a super user.
  * </ul>
@@ -61,6 +63,9 @@ public final class AclAuthorizer implements Authorizer {
         String host = host(client);
         Resource target = resource.type() == Resource.Type.TOPIC ? Resource.topic(resource.name()) : resource;
         AclDecision decision = index.decide(principal, host, operation, target);
+        if (operation == Operation.READ && target.type() == Resource.Type.TOPIC && decision.allowed()) {
+            return sourceDenial(index, principal, host, target).orElse(decision);
+        }
         AclDecision implied = AclDecision.NO_RULE;
         if (operation == Operation.CREATE
                 && target.type() == Resource.Type.TOPIC
@@ -76,6 +81,18 @@ public final class AclAuthorizer implements Authorizer {
     public boolean isSuperUser(Principal principal) {
         return isAuthenticatedUser(principal)
                 && (superUsers.contains(principal) || metadata.get().isSuperUser(principal));
+    }
+
+    private static Optional<AclDecision> sourceDenial(
+            AclIndex index, Principal principal, String host, Resource topic) {
+        Optional<Resource> source = TopicName.deadLetterSource(topic.name()).map(Resource::topic);
+        if (source.isEmpty()) {
+            return Optional.empty();
+        }
+        AclDecision decision = index.decide(principal, host, Operation.READ, source.get());
+        return decision.allowed()
+                ? sourceDenial(index, principal, host, source.get())
+                : Optional.of(new AclDecision(false, false, decision.rule(), source));
     }
 
     private static boolean isAuthenticatedUser(Principal principal) {
@@ -98,7 +115,7 @@ public final class AclAuthorizer implements Authorizer {
     }
 
     /** Returns the address as rules contain it, which is without the scope of an IPv6 address. */
-    private static String host(InetSocketAddress client) {
+    public static String host(InetSocketAddress client) {
         String host = client.isUnresolved()
                 ? client.getHostString()
                 : client.getAddress().getHostAddress();
