@@ -247,7 +247,7 @@ public record Apis(
                 new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
                 new SchedulerApi(
                         access,
-                        backend.quotas().produce(),
+                        backend.quotas(),
                         backend.topics(),
                         new ScheduleValidator(
                                 backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax()),

@@ -14,8 +14,7 @@ import io.millrace.broker.coordinator.scheduler.state.SchedulerCommand;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerReply;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.broker.error.ApiError;
-import io.millrace.broker.security.quota.RateQuota;
-import io.millrace.broker.security.quota.Throttle;
+import io.millrace.broker.security.quota.Quotas;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.StoredRecord;
@@ -59,22 +58,22 @@ public final class SchedulerApi {
     private static final long RESTORED_ID_MAX = 1L << 59;
 
     private final AccessControl access;
-    private final RateQuota quota;
+    private final Quotas quotas;
     private final TopicLookup topics;
     private final ScheduleValidator validator;
     private final SchedulerClient schedulers;
     private final RequestTimeouts timeouts;
 
-    /** @param quota the produce quota, which is charged when a message is stored */
+    /** @param quotas are charged when a message is stored, not when it is delivered */
     public SchedulerApi(
             AccessControl access,
-            RateQuota quota,
+            Quotas quotas,
             TopicLookup topics,
             ScheduleValidator validator,
             SchedulerClient schedulers,
             RequestTimeouts timeouts) {
         this.access = access;
-        this.quota = quota;
+        this.quotas = quotas;
         this.topics = topics;
         this.validator = validator;
         this.schedulers = schedulers;
@@ -86,7 +85,7 @@ public final class SchedulerApi {
         TopicMetadata topic = authorized(caller, Operation.WRITE, request.getTopic());
         List<SchedulerClient.Submission> messages = validator.validate(topic, request.getMessagesList());
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
-        charge(caller, request.getSerializedSize());
+        quotas.produce().require(caller.principal(), request.getSerializedSize());
         return schedulers
                 .store(topic, key, messages, Optional.empty(), timeouts.timeoutMillis(caller))
                 .thenApply(stored -> {
@@ -114,7 +113,7 @@ public final class SchedulerApi {
         }
         List<SchedulerClient.Submission> messages = validator.validate(topic, List.of(message.build()));
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
-        charge(caller, request.getSerializedSize());
+        quotas.produce().require(caller.principal(), request.getSerializedSize());
         // The message is looked up, because a check may have decided it if this request is a retry.
         return schedulers
                 .store(topic, key, messages, Optional.of(half), timeouts.timeoutMillis(caller))
@@ -145,7 +144,10 @@ public final class SchedulerApi {
         ScheduledId id = authorizedId(caller, Operation.READ, request.getId());
         TopicMetadata topic = topics.topic(id.topic());
         return call(topic, id.number(), SchedulerCommand.Describe::new, caller)
-                .thenCompose(entry -> withRecords(topic, List.of(entry), account))
+                .thenCompose(entry -> {
+                    quotas.fetch().require(caller.principal(), entry.sizeBytes());
+                    return withRecords(topic, List.of(entry), account);
+                })
                 .thenApply(messages -> messages.get(0));
     }
 
@@ -254,13 +256,6 @@ public final class SchedulerApi {
         access.require(caller, Operation.READ, Resource.group(group));
         GroupRequestValidator.checkName("producer_group", group);
         return authorized(caller, Operation.WRITE, topic);
-    }
-
-    private void charge(RequestContext caller, int bytes) {
-        Throttle throttle = quota.of(caller.principal());
-        if (throttle != null && !throttle.tryAcquire(bytes)) {
-            throw throttle.exceeded();
-        }
     }
 
     private CompletionStage<ScheduledMessage> byId(

@@ -2,7 +2,6 @@ package io.millrace.broker.api.trace;
 
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.share.ShareBackend;
-import io.millrace.broker.security.quota.Throttle;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import java.util.Comparator;
@@ -24,10 +23,7 @@ record TraceContext(ShareBackend backend, RequestContext caller, long deadlineMi
 
     /** Throws QUOTA_EXCEEDED if the caller has used up its fetch quota. */
     static TraceContext open(ShareBackend backend, RequestContext caller) {
-        Throttle throttle = backend.fetchQuota().of(caller.principal());
-        if (throttle != null && !throttle.tryAcquire(0)) {
-            throw throttle.exceeded();
-        }
+        backend.fetchQuota().require(caller.principal(), 0);
         return new TraceContext(backend, caller, backend.deadline(caller), new ConcurrentSkipListSet<>());
     }
 
@@ -43,10 +39,7 @@ record TraceContext(ShareBackend backend, RequestContext caller, long deadlineMi
 
     /** Charges bytes that were read to the caller's fetch quota. */
     void charge(long bytes) {
-        Throttle throttle = backend.fetchQuota().of(caller.principal());
-        if (throttle != null) {
-            var unused = throttle.settle(0, bytes);
-        }
+        backend.fetchQuota().charge(caller.principal(), bytes);
     }
 
     /**

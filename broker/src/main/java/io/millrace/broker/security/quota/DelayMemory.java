@@ -16,7 +16,7 @@ final class DelayMemory {
 
     synchronized boolean tryReserve(long size, long heldByQueue) {
         long free = bytesMax.getAsLong() - bytes - size;
-        if (free < 0 || (heldByQueue > 0 && heldByQueue + size > free / 2)) {
+        if (size > 0 && (free < 0 || (heldByQueue > 0 && heldByQueue + size > free / 2))) {
             return false;
         }
         bytes += size;

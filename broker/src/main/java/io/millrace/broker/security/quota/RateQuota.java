@@ -2,6 +2,8 @@ package io.millrace.broker.security.quota;
 
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.security.Principal;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.TimeUnit;
@@ -63,6 +65,39 @@ public final class RateQuota {
             }
             return null; // the limit was removed, and no earlier request can be overtaken
         });
+    }
+
+    /** Charges work that cannot wait, or throws QUOTA_EXCEEDED if the quota is used up. */
+    public void require(Principal principal, long bytes) {
+        Throttle throttle = of(principal);
+        if (throttle != null && !throttle.tryAcquire(bytes)) {
+            throw throttle.exceeded();
+        }
+    }
+
+    /** Charges work that is already done, even if the quota is used up. */
+    public void charge(Principal principal, long bytes) {
+        Throttle throttle = of(principal);
+        if (throttle != null) {
+            throttle.charge(bytes);
+        }
+    }
+
+    /** Waits for the quota without a thread, and returns whether the bytes were charged. Callers bound the waits. */
+    public CompletionStage<Boolean> acquire(Principal principal, long bytes, long waitMillisMax) {
+        Throttle throttle = of(principal);
+        if (throttle == null || throttle.tryAcquire(bytes)) {
+            return CompletableFuture.completedFuture(true);
+        }
+        CompletableFuture<Throttle.Turn> turn = new CompletableFuture<>();
+        throttle.enqueue(new Throttle.Waiter(bytes, 0, waitMillisMax, () -> false, turn));
+        return turn.thenApply(Throttle.Turn::admitted);
+    }
+
+    /** Returns the principal's limit, or {@link Long#MAX_VALUE} if it has none. */
+    public long bytesPerSecond(Principal principal) {
+        long limit = limitOf(principal);
+        return limit == UNLIMITED ? Long.MAX_VALUE : limit;
     }
 
     private Throttle create(Principal principal, long limit) {

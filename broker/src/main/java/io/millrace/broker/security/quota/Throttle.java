@@ -175,7 +175,8 @@ public final class Throttle {
         return !unlimited && !bucket.hasTokens();
     }
 
-    private void charge(long bytes) {
+    /** Charges bytes even if the principal is in debt. */
+    synchronized void charge(long bytes) {
         bucket.charge(unlimited ? 0 : bytes);
     }
 
