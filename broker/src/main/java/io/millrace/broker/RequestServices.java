@@ -23,9 +23,11 @@ import io.millrace.broker.coordinator.route.RouteWorker;
 import io.millrace.broker.coordinator.scheduler.PayloadStore;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.scheduler.SchedulerEffects;
+import io.millrace.broker.coordinator.share.DeadLetterTopics;
 import io.millrace.broker.coordinator.transaction.MarkerWriter;
 import io.millrace.broker.coordinator.transaction.OrphanedTransactionResolver;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.broker.coordinator.transfer.BackgroundAccess;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.listener.http.BrowserSessions;
@@ -53,6 +55,7 @@ import io.millrace.broker.security.quota.QuotaMetrics;
 import io.millrace.broker.security.quota.QuotaScheduler;
 import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.raft.transport.PeerRoute;
 import io.millrace.protocol.Version;
@@ -120,10 +123,8 @@ final class RequestServices {
                 settings.requestBytesMax(),
                 shared.clocks()::latestMillis);
         PartitionReader reader = new PartitionReader(topics::metadata, gateway);
-        core.routes().connect(new RouteWorker(reader, producer, error -> ErrorDescriptions.describe(error)
-                .message()));
-        resources.metrics().registerRoutes(core.routes());
-        core.shares().connect(topics::metadata, reader, producer, topicChanges);
+        Quotas quotas = createQuotas();
+        connectBackgroundWork(topics::metadata, reader, producer, topicChanges, quotas);
         startOrphanCheck(gateway, transactions, groups);
         PayloadStore payloads = new PayloadStore(topics::metadata, gateway, reader);
         core.scheduler().connect(new SchedulerEffects(topics::metadata, payloads, producer, topicChanges));
@@ -134,7 +135,7 @@ final class RequestServices {
         Apis.Backend backend = new Apis.Backend(
                 newAuthenticator(),
                 new AccessControl(resources.authorizer(topics::metadata), resources.audit()),
-                createQuotas(),
+                quotas,
                 shared.metadata()::current,
                 resources.metrics()::scrape,
                 resources.dataDirectory()::clusterId,
@@ -171,6 +172,22 @@ final class RequestServices {
                                         + settings.http().advertised().port(),
                                 SharedState::monotonicMillis)));
         return new Started(apis, health);
+    }
+
+    private void connectBackgroundWork(
+            Supplier<ClusterMetadata> metadata,
+            PartitionReader reader,
+            InternalProducer producer,
+            ControllerClient controller,
+            Quotas quotas) {
+        BackgroundAccess access = new BackgroundAccess(resources.authorizer(metadata), metadata, quotas);
+        DeadLetterTopics deadLetters = new DeadLetterTopics(metadata, controller);
+        core.routes()
+                .connect(new RouteWorker(
+                        reader, producer, deadLetters, access, error -> ErrorDescriptions.describe(error)
+                                .message()));
+        resources.metrics().registerRoutes(core.routes());
+        core.shares().connect(metadata, reader, producer, controller, access);
     }
 
     private Authenticator newAuthenticator() {
@@ -280,6 +297,9 @@ final class RequestServices {
                 .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
                 .toList());
         checks.add(() -> tls.findings(Instant.now()));
+        checks.add(() -> core.routes().load().denied().stream()
+                .map(name -> new Finding(Problem.ROUTE_NOT_AUTHORIZED, "route " + name, "its owner lacks a right"))
+                .toList());
         HealthMonitor.Sources sources = new HealthMonitor.Sources(
                 settings.brokerId(),
                 resources.readiness(),

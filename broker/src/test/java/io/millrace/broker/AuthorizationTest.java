@@ -522,6 +522,7 @@ class AuthorizationTest {
 
     @Test
     void routeNeedsReadOnItsSourceAndWriteOnItsTarget() throws Exception {
+        prepare("CreateRoute", fill(body("CreateRoute"))); // an owner could always delete it
         for (String rpc : List.of("CreateRoute", "DeleteRoute")) {
             for (String end : List.of("from", "to")) {
                 grant(allow(ALL, Resource.topic(end)));

@@ -226,6 +226,19 @@ class SchedulingAndRoutingTest {
         assertThat(client.routes().list()).isEmpty();
     }
 
+    @Test
+    void recordThatTheTargetRejectsIsListedAsADeadLetter() {
+        createTopics("keyless", "keyless.dlq");
+        cli(0, "topic create keyed --config cleanup.policy=compact", "");
+        cli(0, "route create k --from keyless --to keyed", "");
+        cli(0, "produce keyless", "a\n");
+
+        assertThat(values("keyless.dlq", 1)).containsExactly("a");
+        assertThat(cli(0, "dlq list keyless", "")).contains("route k: the message has no key");
+        assertThat(cli(0, "route resume k --take-ownership", "")).contains("running");
+        cli(0, "route delete k", "");
+    }
+
     private static void createTopics(String... topics) {
         for (String topic : topics) {
             client.admin().createTopic(topic, 1, 1);

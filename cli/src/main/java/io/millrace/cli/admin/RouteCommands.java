@@ -50,7 +50,8 @@ public final class RouteCommands extends CommandGroup {
             if (route.state() == RouteDescription.State.FAILED) {
                 throw new CliException("route " + name + " has failed: " + Text.printable(route.error()));
             }
-            console.report("route " + name + " is " + route.state().name().toLowerCase(Locale.ROOT) + "\n");
+            String reason = route.accessDenied() ? ": " + Text.printable(route.error()) : "";
+            console.report("route " + name + " is " + route.state().name().toLowerCase(Locale.ROOT) + reason + "\n");
         }
     }
 
@@ -95,6 +96,10 @@ public final class RouteCommands extends CommandGroup {
         protected void run(MillraceClient client) {
             List<RouteDescription> routes = client.routes().list();
             console.print(json ? Json.line(out -> writeAll(out, routes)) : table(routes));
+            console.warn(routes.stream()
+                    .filter(RouteDescription::accessDenied)
+                    .map(route -> "route " + route.name() + " is paused: " + Text.printable(route.error()))
+                    .toList());
         }
 
         private static void writeAll(JsonGenerator out, List<RouteDescription> routes) throws IOException {
@@ -145,13 +150,19 @@ public final class RouteCommands extends CommandGroup {
 
     @Command(name = "resume", mixinStandardHelpOptions = true, description = "Continue where a route was paused.")
     static final class Resume extends NamedRouteCommand {
+        @Option(names = "--take-ownership", description = "Run the route with your rights and quotas from now on.")
+        private boolean takeOwnership;
+
         Resume(Console console) {
             super(console);
         }
 
         @Override
         protected void run(MillraceClient client) {
-            report(client.routes().resume(name));
+            report(
+                    takeOwnership
+                            ? client.routes().takeOver(name)
+                            : client.routes().resume(name));
         }
     }
 
@@ -169,7 +180,7 @@ public final class RouteCommands extends CommandGroup {
     }
 
     private static String table(List<RouteDescription> routes) {
-        Table table = new Table("ROUTE", "FROM", "TO", "STATE", "LAG", "ROUTED", "ERRORS", "WHEN");
+        Table table = new Table("ROUTE", "FROM", "TO", "STATE", "LAG", "ROUTED", "ERRORS", "OWNER", "WHEN");
         routes.forEach(route -> table.row(
                 route.name(),
                 route.sourceTopic(),
@@ -178,6 +189,7 @@ public final class RouteCommands extends CommandGroup {
                 route.lag(),
                 route.routedRecords(),
                 route.filterFailures() + route.rejectedRecords() + route.expiredRecords(),
+                route.owner().isEmpty() ? "-" : Text.printable(route.owner()),
                 route.filter().isEmpty() ? "-" : Text.printable(route.filter())));
         return table.toString();
     }
@@ -195,6 +207,8 @@ public final class RouteCommands extends CommandGroup {
         out.writeNumberField("rejectedRecords", route.rejectedRecords());
         out.writeNumberField("expiredRecords", route.expiredRecords());
         out.writeStringField("error", route.error());
+        out.writeStringField("owner", route.owner());
+        out.writeBooleanField("accessDenied", route.accessDenied());
         Json.writeObjects(out, "partitions", route.partitions(), source -> {
             out.writeNumberField("partition", source.partition());
             out.writeNumberField("offset", source.offset());

@@ -52,9 +52,18 @@ public final class DeadLetterCommands extends CommandGroup {
     @Command(
             name = "list",
             mixinStandardHelpOptions = true,
-            description = "List the dead letters of a group that were neither redriven nor purged.")
-    static final class ListAll extends GroupScoped {
+            description = "List the dead letters of routes, or those of a group that were neither redriven nor purged.")
+    static final class ListAll extends ClientCommand {
         private static final int LIMIT_MAX = 10_000;
+
+        @Parameters(paramLabel = "TOPIC", description = "Original topic, without .dlq.")
+        private String topic = "";
+
+        @Option(
+                names = {"-g", "--group"},
+                paramLabel = "GROUP",
+                description = "Share group that failed to process the messages. Omit it for those of routes.")
+        private String group = "";
 
         @Option(names = "--limit", paramLabel = "N", description = "List at most N dead letters. Default: 100.")
         private int limit = 100;

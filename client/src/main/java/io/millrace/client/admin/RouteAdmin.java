@@ -38,7 +38,7 @@ public interface RouteAdmin {
     RouteDescription create(String name, String sourceTopic, String targetTopic, String filter, boolean fromBeginning);
 
     /**
-     * Lists the routes whose topics the caller may describe.
+     * Lists the routes that the caller owns or whose topics it may describe.
      *
      * @return the routes ordered by name, without their partitions
      */
@@ -67,6 +67,14 @@ public interface RouteAdmin {
      * @return the route
      */
     RouteDescription resume(String name);
+
+    /**
+     * Resumes a route with the caller as its owner, so that the caller's rights and quotas apply to it.
+     *
+     * @param name the route's name
+     * @return the route
+     */
+    RouteDescription takeOver(String name);
 
     /**
      * Deletes a route. Writes in flight may still complete.

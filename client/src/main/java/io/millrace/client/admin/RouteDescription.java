@@ -9,11 +9,13 @@ import java.util.List;
  * @param sourceTopic the topic that the route reads
  * @param targetTopic the topic that the route writes to
  * @param filter the CEL expression, or empty for all records
+ * @param owner the principal whose rights and quotas apply, or empty if there is none
  * @param state the state
+ * @param accessDenied whether the route is paused only because its owner lacks the right that {@code error} names
  * @param lag the number of source offsets that the route has not processed yet
  * @param routedRecords the number of copied records
  * @param filterFailures the number of records that were skipped because the filter failed on them
- * @param rejectedRecords the number of matching records that were skipped because the target does not accept them
+ * @param rejectedRecords the number of matching records that became dead letters because the target rejects them
  * @param expiredRecords the number of offsets that were deleted from the source before the route processed them
  * @param error why the route has failed or is retrying, or else why it last rejected a record; may be empty
  * @param partitions the source partitions, which only {@link RouteAdmin#describe} returns
@@ -23,7 +25,9 @@ public record RouteDescription(
         String sourceTopic,
         String targetTopic,
         String filter,
+        String owner,
         State state,
+        boolean accessDenied,
         long lag,
         long routedRecords,
         long filterFailures,
@@ -36,7 +40,7 @@ public record RouteDescription(
     public enum State {
         /** The route copies records, or retries after an error. */
         RUNNING,
-        /** An operator has paused the route. */
+        /** An operator has paused the route, or its owner lacks a right. */
         PAUSED,
         /** The route has stopped permanently, for example because one of its topics was deleted. */
         FAILED,

@@ -4,7 +4,9 @@ import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Authorizer;
+import io.millrace.broker.security.RunAs;
 import io.millrace.broker.security.audit.AuditLog;
+import io.millrace.broker.security.authorization.AclAuthorizer;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ErrorReason;
@@ -48,6 +50,17 @@ public final class AccessControl {
         return Owner.of(caller.principal(), authorizer.isSuperUser(caller.principal()));
     }
 
+    /** Returns the caller's identity for work that continues after its request. */
+    public RunAs runAs(RequestContext caller) {
+        Owner owner = owner(caller);
+        return owner.equals(Owner.NONE)
+                ? RunAs.NONE
+                : new RunAs(
+                        owner,
+                        AclAuthorizer.host(address(caller)),
+                        caller.session().mechanism());
+    }
+
     /** Returns a filter for the names of the topics that the caller may describe. */
     public Predicate<String> visibleTopics(RequestContext caller) {
         return topic -> allows(caller, Operation.DESCRIBE, Resource.topic(topic));
@@ -85,10 +98,14 @@ public final class AccessControl {
         topics.distinct().forEach(topic -> require(caller, operation, Resource.topic(topic)));
     }
 
-    /** Audits a denial and returns the error for the caller. */
+    /** Audits a denial and returns the error. Both name the source of a dead-letter topic if that is the cause. */
     public ApiError deny(RequestContext caller, Operation operation, Resource resource) {
-        audit.denied(caller.principal(), address(caller), operation, resource);
-        return new ApiError.NotAuthorized(operation.name(), resource.type().name(), resource.name());
+        Resource denied = authorizer
+                .decide(caller.principal(), address(caller), operation, resource)
+                .deniedSource()
+                .orElse(resource);
+        audit.denied(caller.principal(), address(caller), operation, denied);
+        return new ApiError.NotAuthorized(operation.name(), denied.type().name(), denied.name());
     }
 
     /**

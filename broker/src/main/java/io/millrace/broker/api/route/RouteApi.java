@@ -4,6 +4,7 @@ import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.route.RouteCoordinatorClient;
 import io.millrace.broker.coordinator.route.state.RouteCommand;
 import io.millrace.broker.coordinator.route.state.RouteDefinition;
@@ -11,10 +12,12 @@ import io.millrace.broker.coordinator.route.state.RouteReply;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.filter.RecordFilter;
+import io.millrace.broker.security.RunAs;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.CreateRouteRequest;
 import io.millrace.protocol.v1.ImportStateResponse;
@@ -38,7 +41,7 @@ import java.util.stream.Stream;
  * The operations of {@code routes.proto}, which lists their errors. Thread-safe.
  *
  * <p>A route has no ACLs of its own. A change needs the rights to copy the records by hand: READ on the source and
- * WRITE on the target.
+ * WRITE on the target. Its owner can always see, pause, resume and delete it, because its steps check these rights too.
  */
 public final class RouteApi {
     private final AccessControl access;
@@ -70,7 +73,7 @@ public final class RouteApi {
                         target,
                         "create-route",
                         Map.of("route", request.getName(), "source", request.getSourceTopic()),
-                        () -> create(request, deadline(caller)))
+                        () -> create(request, access.runAs(caller), deadline(caller)))
                 .thenApply(RouteApi::toProto);
     }
 
@@ -88,21 +91,26 @@ public final class RouteApi {
                     .setTargetTopic(route.getTargetTopic())
                     .setFilter(route.getFilter())
                     .build();
-            boolean paused = route.getState() == Route.State.PAUSED;
-            return define(request)
-                    .thenCompose(
-                            it -> coordinator.change(new RouteCommand.Create(it, offsets, paused), deadline(caller)))
+            boolean paused = route.getState() == Route.State.PAUSED && !route.getAccessDenied();
+            return define(request, ownerOf(route))
+                    .thenCompose(it ->
+                            coordinator.change(new RouteCommand.Create(it, offsets, paused, true), deadline(caller)))
                     .thenApply(created -> ImportStateResponse.getDefaultInstance());
         });
     }
 
-    private CompletionStage<RouteReply.Summary> create(CreateRouteRequest request, long deadline) {
-        return define(request)
+    private CompletionStage<RouteReply.Summary> create(CreateRouteRequest request, RunAs runAs, long deadline) {
+        int lengthMax = TopicName.NEW_LENGTH_MAX - TopicName.DEAD_LETTER_SUFFIX.length();
+        if (request.getSourceTopic().length() > lengthMax) {
+            String problem = "must have at most " + lengthMax + " characters, so that it can have a dead-letter topic";
+            throw new ApiError.InvalidRequest("source_topic", problem).asException();
+        }
+        return define(request, runAs)
                 .thenCompose(route -> coordinator.create(
                         route, topics.topic(route.source()).partitionCount(), request.getFromBeginning(), deadline));
     }
 
-    private CompletionStage<RouteDefinition> define(CreateRouteRequest request) {
+    private CompletionStage<RouteDefinition> define(CreateRouteRequest request, RunAs runAs) {
         Optional<String> problem = TopicName.validationError(request.getName());
         if (problem.isPresent()) {
             throw new ApiError.InvalidRequest("name", problem.get()).asException();
@@ -116,9 +124,28 @@ public final class RouteApi {
                 source.id(),
                 target.name(),
                 target.id(),
-                request.getFilter());
+                request.getFilter(),
+                runAs);
         return CompletableFuture.supplyAsync(() -> RecordFilter.compile(route.filter()), executor)
                 .thenApply(valid -> route);
+    }
+
+    private RunAs ownerOf(Route saved) {
+        if (saved.getOwner().isEmpty()) {
+            return RunAs.NONE;
+        } else if (!saved.getOwner().startsWith(Principal.USER + ":")) {
+            throw new ApiError.InvalidRequest("owner", "must have the form User:NAME").asException();
+        }
+        Principal owner = Principal.user(saved.getOwner().substring(Principal.USER.length() + 1));
+        return new RunAs(
+                Owner.of(owner, access.authorizer().isSuperUser(owner)),
+                saved.getOwnerHost(),
+                saved.getOwnerMechanism());
+    }
+
+    private static boolean owns(RequestContext caller, RouteDefinition route) {
+        caller.session().checkValid();
+        return route.owner().principal().equals(caller.principal().toString());
     }
 
     private TopicMetadata userTopic(String field, String name) {
@@ -131,8 +158,9 @@ public final class RouteApi {
     public CompletionStage<ListRoutesResponse> listRoutes(RequestContext caller) {
         return coordinator.list(deadline(caller)).thenApply(routes -> ListRoutesResponse.newBuilder()
                 .addAllRoutes(routes.stream()
-                        .filter(it -> Stream.of(it.route().source(), it.route().target())
-                                .allMatch(access.visibleTopics(caller)))
+                        .filter(it -> owns(caller, it.route())
+                                || Stream.of(it.route().source(), it.route().target())
+                                        .allMatch(access.visibleTopics(caller)))
                         .map(RouteApi::toProto)
                         .toList())
                 .build());
@@ -148,6 +176,11 @@ public final class RouteApi {
     }
 
     public CompletionStage<Route> resumeRoute(RouteRequest request, RequestContext caller) {
+        if (request.getTakeOwnership()) {
+            RunAs runAs = access.runAs(caller);
+            return change(
+                    request, caller, "take-over-route", it -> new RouteCommand.TakeOver(it.name(), it.id(), runAs));
+        }
         return change(request, caller, "resume-route", it -> new RouteCommand.SetPaused(it.name(), it.id(), false));
     }
 
@@ -181,8 +214,10 @@ public final class RouteApi {
                         ? new ApiError.UnknownRoute(ClientText.escape(name, TopicName.LENGTH_MAX)).asException()
                         : denial(onSource);
             }
-            requireTopic(caller, onSource, found.get().route().source());
-            requireTopic(caller, onTarget, found.get().route().target());
+            if (!owns(caller, found.get().route())) {
+                requireTopic(caller, onSource, found.get().route().source());
+                requireTopic(caller, onTarget, found.get().route().target());
+            }
             return found.get();
         });
     }
@@ -204,13 +239,17 @@ public final class RouteApi {
     }
 
     private static Route toProto(RouteReply.Summary summary) {
-        Route.State unlessFailed = summary.paused() ? Route.State.PAUSED : Route.State.RUNNING;
+        Route.State unlessFailed = summary.paused() || summary.denied() ? Route.State.PAUSED : Route.State.RUNNING;
         Route.Builder route = Route.newBuilder()
                 .setName(summary.route().name())
                 .setSourceTopic(summary.route().source())
                 .setTargetTopic(summary.route().target())
                 .setFilter(summary.route().filter())
                 .setState(summary.failed() ? Route.State.FAILED : unlessFailed)
+                .setAccessDenied(summary.denied())
+                .setOwner(summary.route().owner().principal())
+                .setOwnerHost(summary.route().runAs().host())
+                .setOwnerMechanism(summary.route().runAs().mechanism())
                 .setLag(summary.lag())
                 .setRoutedRecords(summary.counts().routed())
                 .setFilterFailures(summary.counts().filterFailures())

@@ -4,7 +4,6 @@ import static io.millrace.broker.api.group.GroupRequestValidator.check;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkTopics;
 
-import com.google.protobuf.Message;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.share.DeadLetterHeaders;
@@ -13,7 +12,6 @@ import io.millrace.broker.coordinator.transfer.model.ReadResult;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
-import io.millrace.broker.security.quota.Throttle;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -56,29 +54,35 @@ public final class DeadLetterApi {
     public CompletionStage<ListDeadLettersResponse> listDeadLetters(
             ListDeadLettersRequest request, RequestContext caller) {
         requireRead(caller, DeadLetterHeaders.topicOf(request.getTopic()));
-        backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
+        boolean ofRoutes = request.getGroup().isEmpty();
+        if (!ofRoutes) {
+            backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
+        }
         checkTopics(List.of(request.getTopic()));
         check(Integer.toUnsignedLong(request.getLimit()) <= PAGE_SIZE_MAX, "limit", "must be at most " + PAGE_SIZE_MAX);
         check(request.getPageToken().matches("[0-9]{0,18}"), "page_token", "must be a next_page_token, or empty");
         long pageOffset = Long.parseLong("0" + request.getPageToken());
-        return backend.coordinators()
-                .describe(request.getGroup(), backend.deadline(caller))
-                .thenCompose(group -> {
-                    PartitionKey partition =
-                            deadLetterPartition(request.getTopic()).orElse(null);
-                    if (partition == null) {
-                        return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
-                    }
-                    long from = Math.max(pageOffset, group.resolvedOffsets().getOrDefault(partition.topicId(), 0L));
-                    return backend.reader()
-                            .read(
-                                    partition,
-                                    from,
-                                    SCAN_RECORDS_MAX,
-                                    SCAN_BYTES_MAX,
-                                    0,
-                                    read -> charged(page(request, read), caller));
-                });
+        backend.fetchQuota().require(caller.principal(), 0);
+        CompletionStage<Map<Long, Long>> resolved = ofRoutes
+                ? CompletableFuture.completedFuture(Map.of())
+                : backend.coordinators()
+                        .describe(request.getGroup(), backend.deadline(caller))
+                        .thenApply(group -> group.resolvedOffsets());
+        return resolved.thenCompose(offsets -> {
+            PartitionKey partition = deadLetterPartition(request.getTopic()).orElse(null);
+            if (partition == null) {
+                return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
+            }
+            long from = Math.max(pageOffset, offsets.getOrDefault(partition.topicId(), 0L));
+            return backend.reader()
+                    .read(
+                            partition,
+                            from,
+                            SCAN_RECORDS_MAX,
+                            SCAN_BYTES_MAX,
+                            0,
+                            read -> page(request, charged(read, caller)));
+        });
     }
 
     public CompletionStage<DeadLetter> getDeadLetter(GetDeadLetterRequest request, RequestContext caller) {
@@ -87,17 +91,16 @@ public final class DeadLetterApi {
         PartitionTarget target = backend.topics().partition(backend.topics().topic(name), request.getPartition());
         long offset = request.getOffset();
         check(offset >= 0, "offset", "must not be negative");
+        backend.fetchQuota().require(caller.principal(), 0);
         return backend.reader().readAt(target.key(), List.of(offset), 1).thenApply(read -> {
             if (read.records().isEmpty()) {
                 throw new ApiError.OffsetOutOfRange(
                                 name, target.partition(), offset, read.logStartOffset(), read.endOffset())
                         .asException();
             }
-            return charged(
-                    ShareConversions.toDeadLetter(
-                                    target.partition(), read.records().get(0))
-                            .build(),
-                    caller);
+            return ShareConversions.toDeadLetter(
+                            target.partition(), charged(read, caller).records().get(0))
+                    .build();
         });
     }
 
@@ -165,13 +168,10 @@ public final class DeadLetterApi {
                 .build();
     }
 
-    /** Charges a response to the fetch quota. Throws QUOTA_EXCEEDED if that is used up. */
-    private <T extends Message> T charged(T response, RequestContext caller) {
-        Throttle throttle = backend.fetchQuota().of(caller.principal());
-        if (throttle != null && !throttle.tryAcquire(response.getSerializedSize())) {
-            throw throttle.exceeded();
-        }
-        return response;
+    /** Charges a read to the fetch quota. Throws QUOTA_EXCEEDED if that is used up. */
+    private ReadResult charged(ReadResult read, RequestContext caller) {
+        backend.fetchQuota().require(caller.principal(), read.sizeBytesBelow(Long.MAX_VALUE));
+        return read;
     }
 
     private Optional<PartitionKey> deadLetterPartition(String topic) {

@@ -55,7 +55,13 @@ public final class ShareApi {
     public CompletionStage<Boolean> heartbeat(ShareSubscriber member, RequestContext caller) {
         List<TopicMetadata> topics = existingTopics(member, caller);
         return backend.coordinators(caller)
-                .heartbeat(member.group(), member.memberId(), member.clientId(), topics, backend.deadline(caller))
+                .heartbeat(
+                        member.group(),
+                        member.memberId(),
+                        member.clientId(),
+                        topics,
+                        backend.access().runAs(caller),
+                        backend.deadline(caller))
                 .thenApply(ShareReply.Joined::ready);
     }
 

@@ -13,6 +13,7 @@ import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.RecordCodec;
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.TopicName;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -41,7 +42,10 @@ public final class RouteCoordinator implements CoordinatorType<RouteCommand, Rou
 
     /** Returns the totals over all routes, or zeros if another broker coordinates them. */
     public RouteStateMachine.Load load() {
-        return loaded.stream().map(RouteStateMachine::load).findAny().orElse(new RouteStateMachine.Load(0, 0));
+        return loaded.stream()
+                .map(RouteStateMachine::load)
+                .findAny()
+                .orElse(new RouteStateMachine.Load(0, 0, List.of()));
     }
 
     @Override

@@ -1,10 +1,12 @@
 package io.millrace.broker.coordinator.route;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredRouteRecord;
 import io.millrace.broker.coordinator.route.state.RouteCounts;
 import io.millrace.broker.coordinator.route.state.RouteDefinition;
 import io.millrace.broker.coordinator.route.state.RouteRecord;
 import io.millrace.broker.coordinator.runtime.RecordCodec;
+import io.millrace.broker.security.RunAs;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -29,12 +31,17 @@ final class RouteRecordCodec implements RecordCodec<RouteRecord> {
                     .setTarget(it.route().target())
                     .setTargetId(it.route().targetId())
                     .setFilter(it.route().filter())
+                    .setOwner(it.route().owner().principal())
+                    .setOwnerExempt(it.route().owner().exempt())
+                    .setOwnerHost(it.route().runAs().host())
+                    .setOwnerMechanism(it.route().runAs().mechanism())
                     .setPaused(it.paused());
         } else if (record instanceof RouteRecord.Progress it) {
             StoredRouteRecord.Progress.Builder progress = stored.getProgressBuilder()
                     .setPartition(it.partition())
                     .setNextOffset(it.nextOffset())
                     .setWriteNumber(it.writeNumber())
+                    .putAllRejections(it.rejections())
                     .setTargetPartitions(it.targetPartitions())
                     .setRouted(it.counts().routed())
                     .setFilterFailures(it.counts().filterFailures())
@@ -68,8 +75,17 @@ final class RouteRecordCodec implements RecordCodec<RouteRecord> {
     }
 
     private static RouteRecord defined(String name, StoredRouteRecord.Definition it) {
+        RunAs runAs =
+                new RunAs(new Owner(it.getOwner(), it.getOwnerExempt()), it.getOwnerHost(), it.getOwnerMechanism());
         RouteDefinition route = new RouteDefinition(
-                name, it.getId(), it.getSource(), it.getSourceId(), it.getTarget(), it.getTargetId(), it.getFilter());
+                name,
+                it.getId(),
+                it.getSource(),
+                it.getSourceId(),
+                it.getTarget(),
+                it.getTargetId(),
+                it.getFilter(),
+                runAs);
         return new RouteRecord.Defined(route, it.getPaused());
     }
 
@@ -88,6 +104,7 @@ final class RouteRecordCodec implements RecordCodec<RouteRecord> {
                 it.getNextOffset(),
                 it.getWriteNumber(),
                 pending,
+                it.getRejectionsMap(),
                 it.getTargetPartitions(),
                 counts);
     }

@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.share;
 
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
@@ -13,12 +14,15 @@ import java.util.Optional;
 /**
  * The headers that describe a dead letter. They follow the original headers, which may have the same names.
  *
+ * @param group empty for the dead letter of a route
  * @param topic the original topic; the partition and offset also refer to it
  */
 public record DeadLetterHeaders(String group, String topic, int partition, long offset, String reason, int retryCount) {
+    private static final String ROUTE = "dlq.route";
+    private static final String TOPIC = "dlq.original.topic";
     private static final List<String> NAMES = List.of(
             "dlq.consumer.group",
-            "dlq.original.topic",
+            TOPIC,
             "dlq.original.partition",
             "dlq.original.offset",
             "dlq.failure.reason",
@@ -26,7 +30,21 @@ public record DeadLetterHeaders(String group, String topic, int partition, long 
 
     /** Returns the name of a topic's dead-letter topic. Only its partition 0 is used. */
     public static String topicOf(String topic) {
-        return topic + ".dlq";
+        return topic + TopicName.DEAD_LETTER_SUFFIX;
+    }
+
+    /** Returns the dead letter for a record that the target of a route does not accept. */
+    public static StoredRecord ofRoute(String route, String topic, int partition, StoredRecord record, String reason) {
+        List<Header> headers = new ArrayList<>(record.headers());
+        headers.add(new Header(ROUTE, Bytes.utf8(route)));
+        return new DeadLetterHeaders("", topic, partition, record.offset(), "route " + route + ": " + reason, 0)
+                .addTo(new StoredRecord(0, 0, record.key(), record.value(), headers));
+    }
+
+    /** Returns whether a record is a copy of a route's dead letter that has returned to its original topic. */
+    public static boolean hasReturnedTo(String topic, StoredRecord record) {
+        return record.headers().stream().anyMatch(header -> header.key().equals(ROUTE))
+                && record.headers().contains(new Header(TOPIC, Bytes.utf8(topic)));
     }
 
     /** Returns empty if the record is not a well-formed dead letter. */

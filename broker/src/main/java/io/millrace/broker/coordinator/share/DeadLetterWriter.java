@@ -8,6 +8,8 @@ import io.millrace.broker.coordinator.transfer.TopicResolver;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.coordinator.transfer.model.WriteResult;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.quota.RateQuota;
+import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
@@ -28,15 +30,37 @@ final class DeadLetterWriter {
     private final DeadLetterTopics targets;
     private final MessageReader reader;
     private final InternalProducer producer;
+    private final RateQuota quota;
 
-    DeadLetterWriter(TopicResolver topics, DeadLetterTopics targets, MessageReader reader, InternalProducer producer) {
+    DeadLetterWriter(
+            TopicResolver topics,
+            DeadLetterTopics targets,
+            MessageReader reader,
+            InternalProducer producer,
+            RateQuota quota) {
         this.topics = topics;
         this.targets = targets;
         this.reader = reader;
         this.producer = producer;
+        this.quota = quota;
     }
 
+    /** Writes within the consumer's produce quota. Only the attempt that succeeds is charged. */
     CompletionStage<ShareCommand> write(ShareEffect.WriteDeadLetters effect) {
+        Throttle throttle = quota.of(effect.runAs().principal());
+        if (throttle != null && !throttle.tryAcquire(effect.sizeBytes())) {
+            return CompletableFuture.completedFuture(new ShareCommand.Postponed(effect.group(), effect.id(), false));
+        }
+        return CompletableFuture.completedFuture(effect)
+                .thenCompose(this::attempt)
+                .whenComplete((result, thrown) -> {
+                    if (throttle != null && !(result instanceof ShareCommand.DeadLettersWritten)) {
+                        throttle.refund(effect.sizeBytes());
+                    }
+                });
+    }
+
+    private CompletionStage<ShareCommand> attempt(ShareEffect.WriteDeadLetters effect) {
         List<MessageLocation> messages = effect.messages().stream()
                 .map(ShareEffect.FailedMessage::location)
                 .toList();

@@ -12,6 +12,7 @@ import io.millrace.broker.coordinator.share.state.ShareLimits;
 import io.millrace.broker.coordinator.share.state.ShareRecord;
 import io.millrace.broker.coordinator.share.state.ShareReply;
 import io.millrace.broker.coordinator.share.state.ShareStateMachine;
+import io.millrace.broker.coordinator.transfer.BackgroundAccess;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.coordinator.transfer.TopicResolver;
@@ -54,12 +55,17 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
             Supplier<ClusterMetadata> metadata,
             PartitionReader reader,
             InternalProducer producer,
-            ControllerClient controller) {
+            ControllerClient controller,
+            BackgroundAccess access) {
         TopicResolver topics = new TopicResolver(metadata);
-        scanner.complete(
-                new ShareScanner(topics, reader, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
+        scanner.complete(new ShareScanner(
+                topics, reader, access, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
         deadLetters.complete(new DeadLetterWriter(
-                topics, new DeadLetterTopics(metadata, controller), new MessageReader(reader), producer));
+                topics,
+                new DeadLetterTopics(metadata, controller),
+                new MessageReader(reader),
+                producer,
+                access.quotas().produce()));
     }
 
     /** Returns the sum of one figure over this broker's coordinators. */

@@ -14,6 +14,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.filter.RecordFilter;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.RunAs;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
@@ -58,11 +59,16 @@ public final class ShareCoordinatorClient {
 
     /** Joins or stays for 45 s. Waits briefly for the start offsets of new topics. */
     public CompletionStage<ShareReply.Joined> heartbeat(
-            String group, String memberId, String clientId, List<TopicMetadata> topics, long deadlineMillis) {
+            String group,
+            String memberId,
+            String clientId,
+            List<TopicMetadata> topics,
+            RunAs runAs,
+            long deadlineMillis) {
         var subscribed = topics.stream()
                 .map(topic -> new ShareCommand.SubscribedTopic(topic.name(), topic.id(), topic.partitionCount()))
                 .toList();
-        return create(new ShareCommand.Heartbeat(group, memberId, clientId, subscribed, nonce()), deadlineMillis)
+        return create(new ShareCommand.Heartbeat(group, memberId, clientId, subscribed, nonce(), runAs), deadlineMillis)
                 .thenApply(ShareReply.Joined.class::cast);
     }
 

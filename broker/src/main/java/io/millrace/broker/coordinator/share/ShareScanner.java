@@ -3,6 +3,7 @@ package io.millrace.broker.coordinator.share;
 import io.millrace.broker.coordinator.share.state.MessageLocation;
 import io.millrace.broker.coordinator.share.state.ShareCommand;
 import io.millrace.broker.coordinator.share.state.ShareEffect;
+import io.millrace.broker.coordinator.transfer.BackgroundAccess;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.coordinator.transfer.TopicResolver;
@@ -10,9 +11,12 @@ import io.millrace.broker.coordinator.transfer.model.ReadResult;
 import io.millrace.broker.filter.FilterScan;
 import io.millrace.broker.filter.RecordFilter;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -31,11 +35,13 @@ final class ShareScanner {
 
     private final TopicResolver topics;
     private final PartitionReader reader;
+    private final BackgroundAccess access;
     private final LongConsumer onFilterFailures;
 
-    ShareScanner(TopicResolver topics, PartitionReader reader, LongConsumer onFilterFailures) {
+    ShareScanner(TopicResolver topics, PartitionReader reader, BackgroundAccess access, LongConsumer onFilterFailures) {
         this.topics = topics;
         this.reader = reader;
+        this.access = access;
         this.onFilterFailures = onFilterFailures;
     }
 
@@ -51,6 +57,8 @@ final class ShareScanner {
                             scan.offset() == ShareEffect.LATEST
                                     ? offsets.lastStableOffset()
                                     : offsets.logStartOffset()));
+        } else if (!mayRead(scan, topic)) {
+            return CompletableFuture.completedFuture(new ShareCommand.Postponed(scan.group(), scan.id(), true));
         }
         return reader.read(
                 scan.partition(),
@@ -59,6 +67,16 @@ final class ShareScanner {
                 READ_BYTES,
                 scan.waitMillis(),
                 read -> select(scan, topic, read));
+    }
+
+    /** A scan is charged only for the records that it skips. The others are charged when they are delivered or fail. */
+    private boolean mayRead(ShareEffect.Scan scan, TopicMetadata topic) {
+        if (scan.unattended()
+                && access.denial(scan.runAs(), Operation.READ, topic.name()).isPresent()) {
+            return false;
+        }
+        Throttle throttle = access.quotas().fetch().of(scan.runAs().principal());
+        return throttle == null || (scan.filter().isEmpty() && scan.redrivenTopicId() == 0) || throttle.tryAcquire(0);
     }
 
     private static ShareCommand nothingBefore(ShareEffect.Scan scan, long offset) {
@@ -83,6 +101,10 @@ final class ShareScanner {
             }
         }
         onFilterFailures.accept(filter.failures());
+        long selectedBytes = messages.stream()
+                .mapToLong(it -> it.sizeBytes() - RecordBatch.HEADER_SIZE)
+                .sum();
+        access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
         return new ShareCommand.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
     }
 

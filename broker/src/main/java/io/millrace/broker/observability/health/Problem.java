@@ -70,6 +70,10 @@ public enum Problem {
     DISK_LOW(
             Severity.WARNING,
             "Less than twice millrace.disk-reserve is free. Enlarge the disk, or reduce the retention of topics."),
+    ROUTE_NOT_AUTHORIZED(
+            Severity.WARNING,
+            "Run millrace route describe NAME to see which right the owner lacks. Grant it, delete the route, or run"
+                    + " it with your own rights (millrace route resume NAME --take-ownership)."),
     CLOCK_SKEW(
             Severity.WARNING,
             "Synchronize the machines' clocks with NTP. Retention uses the time that most brokers agree on."

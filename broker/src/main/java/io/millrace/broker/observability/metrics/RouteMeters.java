@@ -27,6 +27,9 @@ final class RouteMeters {
         Gauge.builder("millrace.route.lag", () -> routes.load().lag())
                 .description("Source offsets that routes have not processed yet. 0 except on their coordinator.")
                 .register(registry);
+        Gauge.builder("millrace.routes.denied", () -> routes.load().denied().size())
+                .description("Routes that are paused because their owner lacks a right. 0 except on their coordinator.")
+                .register(registry);
         Gauge.builder("millrace.routes.failing", () -> routes.load().failing())
                 .description("Routes that have failed, or are retrying after an error. 0 except on their coordinator.")
                 .register(registry);

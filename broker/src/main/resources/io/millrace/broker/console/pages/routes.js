@@ -19,6 +19,7 @@ export function Routes() {
       <${Table} rows=${routes} id=${route => route.name} search="Search routes" columns=${[
         ['Name', route => route.name],
         ['State', route => route.state, badge],
+        ['Owner', route => route.owner],
         ['Source', route => route.sourceTopic, name => link('topics', name)],
         ['Target', route => route.targetTopic, name => link('topics', name)],
         ['Filter', route => route.filter, filter => html`<code>${filter}</code>`],
@@ -30,8 +31,8 @@ export function Routes() {
     <//><//>`;
 }
 
-function buttons({ name, state }) {
-  const verb = state === 'RUNNING' ? 'Pause' : 'Resume';
+function buttons({ name, state, accessDenied }) {
+  const verb = state === 'RUNNING' || accessDenied ? 'Pause' : 'Resume';
   return html`
     <${Action} key=${verb} label=${verb} title="${verb} route ${name}"
       run=${() => change(`${verb.toLowerCase()}-route`, { name })}>

@@ -1111,6 +1111,7 @@ paths:
               additionalProperties: false
               properties:
                 name: {type: string}
+                takeOwnership: {type: boolean}
             example: {name: eu}
       responses:
         "200":
@@ -1191,7 +1192,7 @@ paths:
           application/json:
             schema:
               type: object
-              required: [group, topic]
+              required: [topic]
               additionalProperties: false
               properties:
                 group: {type: string}
@@ -1795,6 +1796,7 @@ components:
             - CERTIFICATE_EXPIRING
             - TLS_RELOAD_FAILED
             - CLOCK_SKEW
+            - ROUTE_NOT_AUTHORIZED
         severity: {enum: [WARNING, CRITICAL]}
         count: {$ref: "#/components/schemas/Count"}
         since: {$ref: "#/components/schemas/Time", description: When this broker first detected the problem}
@@ -2382,6 +2384,10 @@ components:
         routedRecords: {type: integer}
         filterFailures: {type: integer}
         rejectedRecords: {type: integer}
+        owner: {type: string}
+        ownerHost: {type: string}
+        ownerMechanism: {type: string}
+        accessDenied: {type: boolean}
         expiredRecords: {type: integer}
         partitions:
           type: array

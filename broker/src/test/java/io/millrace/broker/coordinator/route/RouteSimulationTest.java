@@ -3,6 +3,7 @@ package io.millrace.broker.coordinator.route;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.route.state.RouteCommand;
 import io.millrace.broker.coordinator.route.state.RouteCounts;
 import io.millrace.broker.coordinator.route.state.RouteDefinition;
@@ -12,12 +13,14 @@ import io.millrace.broker.coordinator.route.state.RouteReply;
 import io.millrace.broker.coordinator.route.state.RouteStateMachine;
 import io.millrace.broker.coordinator.route.state.StepResult;
 import io.millrace.broker.coordinator.runtime.Effect;
+import io.millrace.broker.coordinator.share.DeadLetterHeaders;
 import io.millrace.broker.coordinator.simulation.RuntimeBug;
 import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
 import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.coordinator.transfer.TargetRules;
 import io.millrace.broker.coordinator.transfer.model.ReadResult;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
+import io.millrace.broker.security.RunAs;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.WriteVerdict;
@@ -32,17 +35,19 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * A simulation of a route with the real state machine, codec, record selection and producer state. Coordinators crash
- * with uncommitted records, steps time out, writes arrive late, and the target gains partitions.
+ * with uncommitted records, steps time out, writes arrive late, the target gains partitions, and the owner loses its
+ * rights or uses up its quota.
  */
 class RouteSimulationTest {
     private static final int SEEDS = Integer.getInteger("sim.routes.seeds", 100);
-    private static final RouteDefinition ROUTE = new RouteDefinition("r", "id", "a", 1, "b", 2, "");
+    private static final RouteDefinition ROUTE = new RouteDefinition("r", "id", "a", 1, "b", 2, "", RunAs.NONE);
 
     enum Bug {
         NONE,
@@ -50,6 +55,7 @@ class RouteSimulationTest {
         INTENT_NOT_STORED,
         PROGRESS_NOT_IN_CHECKPOINT,
         CURRENT_PARTITION_COUNT,
+        REJECTIONS_NOT_STORED,
         TIMEOUT_IS_SUCCESS
     }
 
@@ -66,6 +72,16 @@ class RouteSimulationTest {
                 .hasMessageContaining("copies");
     }
 
+    @Test
+    void ownerIsStored() throws Exception {
+        RunAs eve = new RunAs(new Owner("User:eve", false), "10.0.0.1", "token");
+        RouteRecordCodec codec = new RouteRecordCodec();
+        for (RouteDefinition route : List.of(ROUTE, new RouteDefinition("r", "id", "a", 1, "b", 2, "", eve))) {
+            RouteRecord record = new RouteRecord.Defined(route, false);
+            assertThat(codec.decode("r", codec.encode(record))).contains(record);
+        }
+    }
+
     private static void run(Bug bug, int seeds) {
         for (int seed = 0; seed < seeds; seed++) {
             new Run(seed, bug).check();
@@ -76,6 +92,7 @@ class RouteSimulationTest {
         private record Target(ProducerState producers, List<StoredRecord> records) {}
 
         private static final int RECORDS = 120;
+        private static final int DEAD_LETTERS = -1;
 
         final int seed;
         final Bug bug;
@@ -104,9 +121,10 @@ class RouteSimulationTest {
                     bug == Bug.WRITE_BEFORE_COMMIT,
                     false,
                     false,
-                    record -> bug == Bug.INTENT_NOT_STORED
-                            && record instanceof RouteRecord.Progress it
-                            && !it.pending().isEmpty(),
+                    record -> record instanceof RouteRecord.Progress it
+                            && ((bug == Bug.INTENT_NOT_STORED && !it.pending().isEmpty())
+                                    || (bug == Bug.REJECTIONS_NOT_STORED
+                                            && !it.rejections().isEmpty())),
                     record -> bug == Bug.PROGRESS_NOT_IN_CHECKPOINT && record instanceof RouteRecord.Progress);
             var coordinator =
                     new SimulatedCoordinator<>(network, new RouteCoordinator(), planted, this::start, record -> {});
@@ -125,6 +143,20 @@ class RouteSimulationTest {
             coordinator.handle(new RouteCommand.SetPaused("r", "id", false), reply -> {});
             network.runFor(5_000);
 
+            Target letters = targets.remove(DEAD_LETTERS);
+            for (int partition = 0; partition < sources.size(); partition++) {
+                int source = partition;
+                assertThat(Stream.ofNullable(letters)
+                                .flatMap(it -> it.records().stream())
+                                .map(it -> DeadLetterHeaders.parse(it).orElseThrow())
+                                .filter(it -> it.partition() == source)
+                                .map(DeadLetterHeaders::offset))
+                        .as("copies in the dead-letter topic, seed %d", seed)
+                        .containsExactlyElementsOf(sources.get(source).stream()
+                                .filter(it -> it.key() == null)
+                                .map(StoredRecord::offset)
+                                .toList());
+            }
             List<StoredRecord> expected = sources.stream()
                     .flatMap(List::stream)
                     .filter(it -> it.key() != null)
@@ -140,8 +172,12 @@ class RouteSimulationTest {
                                 .isSortedAccordingTo(Comparator.comparingLong(StoredRecord::offset)));
             }
             var summary = (RouteReply.Summary) coordinator.inspect(new RouteCommand.Describe("r"));
-            assertThat(summary.counts().routed()).as("seed %d", seed).isEqualTo(expected.size());
-            assertThat(summary.counts().rejected()).as("seed %d", seed).isEqualTo(2L * RECORDS - expected.size());
+            assertThat(summary.counts().routed())
+                    .as("count of copies, seed %d", seed)
+                    .isEqualTo(expected.size());
+            assertThat(summary.counts().rejected())
+                    .as("count of copies, seed %d", seed)
+                    .isEqualTo(2L * RECORDS - expected.size());
         }
 
         void start(Effect effect, Consumer<RouteCommand> report) {
@@ -152,13 +188,19 @@ class RouteSimulationTest {
 
         void perform(RouteEffect.Step step, Consumer<StepResult> respond) {
             List<StoredRecord> source = sources.get(step.progress().partition());
+            if (network.fault(0.02)) {
+                boolean throttled = step.kind() == RouteEffect.Step.Kind.SCAN && random.nextBoolean();
+                respond.accept(throttled ? new StepResult.Measured(RECORDS) : new StepResult.Denied("no right"));
+                return;
+            }
             switch (step.kind()) {
                 case MEASURE -> respond.accept(new StepResult.Measured(RECORDS));
                 case SCAN -> {
                     int from = (int) step.progress().nextOffset();
                     int to = Math.min(RECORDS, from + random.nextInt(8));
                     ReadResult read = new ReadResult(source.subList(from, to), to, 0, RECORDS, false);
-                    respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true)));
+                    respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true))
+                            .result());
                 }
                 case COPY ->
                     copy(
@@ -172,11 +214,18 @@ class RouteSimulationTest {
 
         void copy(RouteEffect.Step step, List<StoredRecord> records, Consumer<StepResult> respond) {
             RouteRecord.Progress intent = bug == Bug.CURRENT_PARTITION_COUNT
-                    ? new RouteRecord.Progress("r", 0, 0, 0, List.of(), targetPartitions, RouteCounts.NONE)
+                    ? new RouteRecord.Progress(
+                            "r", 0, 0, 0, List.of(), step.progress().rejections(), targetPartitions, RouteCounts.NONE)
                     : step.progress();
             boolean timedOut = false;
-            for (var batch : RouteWorker.byTarget(intent, records).entrySet()) {
-                Runnable write = () -> write(step.writeId(), batch.getKey(), batch.getValue());
+            var batches = RouteWorker.byTarget(intent, records);
+            List<StoredRecord> letters = RouteWorker.deadLetters(step, records);
+            if (!letters.isEmpty()) {
+                batches.put(DEAD_LETTERS, letters);
+            }
+            for (var batch : batches.entrySet()) {
+                WriteId id = batch.getKey() == DEAD_LETTERS ? step.deadLetterWriteId() : step.writeId();
+                Runnable write = () -> write(id, batch.getKey(), batch.getValue());
                 if (network.fault(0.1)) {
                     timedOut = true;
                     network.within(SimulatedNetwork.DELAY_MILLIS_MAX, random.nextBoolean() ? write : () -> {});
@@ -187,7 +236,8 @@ class RouteSimulationTest {
             respond.accept(
                     timedOut && bug != Bug.TIMEOUT_IS_SUCCESS
                             ? new StepResult.Failed("timeout")
-                            : new StepResult.Copied(new RouteCounts(records.size(), 0, 0, 0, "")));
+                            : new StepResult.Copied(
+                                    new RouteCounts(records.size() - letters.size(), 0, letters.size(), 0, "")));
         }
 
         void write(WriteId id, int partition, List<StoredRecord> records) {

@@ -59,6 +59,13 @@ public final class DefaultRouteAdmin implements RouteAdmin {
         return call(RouteServiceGrpc.getResumeRouteMethod(), named(name));
     }
 
+    @Override
+    public RouteDescription takeOver(String name) {
+        return call(
+                RouteServiceGrpc.getResumeRouteMethod(),
+                named(name).toBuilder().setTakeOwnership(true).build());
+    }
+
     /** Not repeated after an unknown outcome, because it could delete a new route with the same name. */
     @Override
     public void delete(String name) {
@@ -85,12 +92,14 @@ public final class DefaultRouteAdmin implements RouteAdmin {
                 route.getSourceTopic(),
                 route.getTargetTopic(),
                 route.getFilter(),
+                route.getOwner(),
                 switch (route.getState()) {
                     case RUNNING -> RouteDescription.State.RUNNING;
                     case PAUSED -> RouteDescription.State.PAUSED;
                     case FAILED -> RouteDescription.State.FAILED;
                     case STATE_UNSPECIFIED, UNRECOGNIZED -> RouteDescription.State.UNKNOWN;
                 },
+                route.getAccessDenied(),
                 route.getLag(),
                 route.getRoutedRecords(),
                 route.getFilterFailures(),

@@ -20,6 +20,11 @@ public sealed interface RouteEffect extends Effect {
             return new WriteId("route/" + route.id() + "/" + progress.partition(), progress.writeNumber());
         }
 
+        /** Differs from {@link #writeId}, because the target can be the dead-letter topic. */
+        public WriteId deadLetterWriteId() {
+            return new WriteId(writeId().writer() + "/dlq", progress.writeNumber());
+        }
+
         public RouteCommand ended(StepResult result) {
             return new RouteCommand.StepEnded(route, progress.partition(), result);
         }

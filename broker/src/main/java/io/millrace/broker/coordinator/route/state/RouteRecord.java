@@ -1,6 +1,9 @@
 package io.millrace.broker.coordinator.route.state;
 
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /** A record of {@code __routes}. Each one replaces a part of a route's state, so replaying it twice is harmless. */
 public sealed interface RouteRecord {
@@ -18,6 +21,7 @@ public sealed interface RouteRecord {
      *
      * @param nextOffset where the next scan starts
      * @param pending the ascending offsets to copy with {@code writeNumber}; empty between writes
+     * @param rejections the pending offsets that go to the dead-letter topic instead, with the reasons
      * @param targetPartitions the target's partition count at the scan, so that a retry chooses the same partitions
      */
     record Progress(
@@ -26,15 +30,17 @@ public sealed interface RouteRecord {
             long nextOffset,
             long writeNumber,
             List<Long> pending,
+            Map<Long, String> rejections,
             int targetPartitions,
             RouteCounts counts)
             implements RouteRecord {
         public Progress {
             pending = List.copyOf(pending);
+            rejections = Collections.unmodifiableMap(new TreeMap<>(rejections));
         }
 
         static Progress initial(String name, int partition, long offset) {
-            return new Progress(name, partition, offset, 0, List.of(), 0, RouteCounts.NONE);
+            return new Progress(name, partition, offset, 0, List.of(), Map.of(), 0, RouteCounts.NONE);
         }
 
         /** Returns the first offset that is not fully processed. */

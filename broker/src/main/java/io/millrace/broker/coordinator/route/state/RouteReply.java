@@ -9,6 +9,7 @@ public sealed interface RouteReply {
     record Summary(
             RouteDefinition route,
             boolean paused,
+            boolean denied,
             boolean failed,
             String error,
             long lag,

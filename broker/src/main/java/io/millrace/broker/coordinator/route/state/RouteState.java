@@ -29,11 +29,22 @@ final class RouteState {
     boolean paused;
     boolean damaged;
 
+    /** Which right the owner lacked at the latest step, or empty. */
+    String denial = "";
+
+    /** Why the route does not read the source's new partitions, or empty. */
+    String overflow = "";
+
     /** Why the route has stopped permanently, or empty. It is derived again after each load. */
     String failure = "";
 
     RouteState(RouteDefinition definition) {
         this.definition = definition;
+    }
+
+    /** Returns whether only its owner's rights keep the route from running. */
+    boolean isDenied() {
+        return !denial.isEmpty() && !paused && !hasFailed();
     }
 
     boolean hasFailed() {
@@ -46,7 +57,8 @@ final class RouteState {
 
     /** Returns why the route has failed or is retrying, or an empty string. */
     String problem() {
-        return Stream.concat(Stream.of(failure), tasks.values().stream().map(task -> task.problem))
+        return Stream.concat(
+                        Stream.of(failure, overflow), tasks.values().stream().map(task -> task.problem))
                 .filter(problem -> !problem.isEmpty())
                 .findFirst()
                 .orElse("");
@@ -61,6 +73,7 @@ final class RouteState {
                     partitions.add(new RouteReply.PartitionLag(partition, task.progress.position(), task.lag())));
         }
         String error = problem().isEmpty() ? counts.lastRejection() : problem();
-        return new RouteReply.Summary(definition, paused, hasFailed(), error, lag(), counts, partitions);
+        return new RouteReply.Summary(
+                definition, paused, isDenied(), hasFailed(), isDenied() ? denial : error, lag(), counts, partitions);
     }
 }

@@ -1,15 +1,20 @@
 package io.millrace.broker.coordinator.route.state;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.RunAs;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
@@ -23,7 +28,7 @@ import java.util.function.Function;
  *
  * <p>Each source partition has at most one step in flight. A scan selects offsets, which are committed with a new write
  * number. A copy then writes them, and is repeated with the same number until it succeeds. A partition that is paused,
- * or whose step has failed, waits for the next tick.
+ * or whose step has failed or was denied, waits for the next tick.
  */
 public final class RouteStateMachine implements CoordinatorStateMachine<RouteCommand, RouteRecord, RouteReply> {
     static final int ROUTES_MAX = 100;
@@ -33,23 +38,50 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
 
     private static final long TICK_MILLIS = 1_000;
 
-    /** The totals over all routes, as of the last tick. */
-    public record Load(long lag, long failing) {}
+    /** The totals over all routes, and the names of those whose owners lack a right, as of the last tick. */
+    public record Load(long lag, long failing, List<String> denied) {}
+
+    private record StepKey(String routeId, int partition) {}
 
     private final NavigableMap<String, RouteState> routes = new TreeMap<>();
+    private final Capacity routeSlots = new Capacity("routes", ROUTES_MAX);
+    private final Capacity partitionSlots = new Capacity("route_partitions", SOURCE_PARTITIONS_MAX);
+
+    /** The steps in flight of deleted routes. Each keeps its slot, or one owner could occupy all effects in flight. */
+    private final Map<StepKey, Owner> orphanedSteps = new HashMap<>();
+
     private final List<RouteRecord> records = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
     private ClusterMetadata metadata = ClusterMetadata.EMPTY;
     private OptionalLong nextTickMillis = OptionalLong.empty();
-    private volatile Load load = new Load(0, 0);
+    private volatile Load load = new Load(0, 0, List.of());
 
     /** May be called from any thread. */
     public Load load() {
         return load;
     }
 
+    @Override
+    public List<Capacity> capacities() {
+        return List.of(routeSlots, partitionSlots);
+    }
+
     /** Applies a record. Progress without a definition precedes a checkpoint in a truncated log, and is ignored. */
     public void replay(RouteRecord record) {
+        countSlots(record.name(), -1);
+        apply(record);
+        countSlots(record.name(), 1);
+    }
+
+    private void countSlots(String name, long sign) {
+        RouteState route = routes.get(name);
+        if (route != null) {
+            routeSlots.add(route.definition.owner(), sign);
+            partitionSlots.add(route.definition.owner(), sign * route.tasks.size());
+        }
+    }
+
+    private void apply(RouteRecord record) {
         if (record instanceof RouteRecord.Defined defined) {
             RouteState route = routes.computeIfAbsent(record.name(), name -> new RouteState(defined.route()));
             route.definition = defined.route();
@@ -64,7 +96,7 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             routes.remove(record.name());
         } else {
             RouteState route = routes.computeIfAbsent(
-                    record.name(), name -> new RouteState(new RouteDefinition(name, "", "", 0, "", 0, "")));
+                    record.name(), name -> new RouteState(new RouteDefinition(name, "", "", 0, "", 0, "", RunAs.NONE)));
             route.damaged = true;
             route.failure = "the stored state is damaged; delete the route and create it again";
         }
@@ -78,7 +110,7 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
 
     private RouteReply execute(RouteCommand command) {
         if (command instanceof RouteCommand.Create create) {
-            return create(create.route(), create.startOffsets(), create.paused());
+            return create(create);
         } else if (command instanceof RouteCommand.Describe describe) {
             RouteState route = routes.get(describe.name());
             return route == null ? unknown(describe.name()) : route.summary(true);
@@ -88,12 +120,13 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
                 route.tasks.values().forEach(task -> advance(route, task));
                 return route.summary(false);
             });
+        } else if (command instanceof RouteCommand.TakeOver take) {
+            return withRoute(take.name(), take.id(), route -> takeOver(route, take.runAs()));
         } else if (command instanceof RouteCommand.Delete delete) {
-            return withRoute(delete.name(), delete.id(), route -> {
-                append(new RouteRecord.Removed(delete.name()));
-                return route.summary(false);
-            });
+            return withRoute(delete.name(), delete.id(), this::delete);
         } else if (command instanceof RouteCommand.StepEnded ended) {
+            Optional.ofNullable(orphanedSteps.remove(new StepKey(ended.route().id(), ended.partition())))
+                    .ifPresent(owner -> partitionSlots.add(owner, -1));
             return withRoute(ended.route().name(), ended.route().id(), route -> {
                 onStepEnded(route, Objects.requireNonNull(route.tasks.get(ended.partition())), ended.result());
                 return new RouteReply.Listed(List.of()); // the runtime discards it
@@ -112,7 +145,9 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         return new RouteReply.Rejected(new ApiError.UnknownRoute(name));
     }
 
-    private RouteReply create(RouteDefinition definition, List<Long> startOffsets, boolean paused) {
+    private RouteReply create(RouteCommand.Create create) {
+        RouteDefinition definition = create.route();
+        List<Long> startOffsets = create.startOffsets();
         String name = definition.name();
         RouteState existing = routes.get(name);
         if (existing != null) {
@@ -120,22 +155,52 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
                     ? existing.summary(false)
                     : new RouteReply.Rejected(new ApiError.RouteAlreadyExists(name));
         }
-        int partitions = startOffsets.size()
-                + routes.values().stream().mapToInt(route -> route.tasks.size()).sum();
+        Optional<ApiError> full = checkSlots(create.imported() ? Owner.NONE : definition.owner(), startOffsets.size());
         if (reaches(definition.targetId(), definition.sourceId(), new HashSet<>())) {
             return refused("the route would form a cycle: records of topic " + definition.target()
                     + " already reach topic " + definition.source());
-        } else if (routes.size() >= ROUTES_MAX) {
-            return refused("the cluster has reached the limit of " + ROUTES_MAX + " routes; delete a route");
-        } else if (partitions > SOURCE_PARTITIONS_MAX) {
-            return refused(tooManyPartitions(partitions));
+        } else if (full.isPresent()) {
+            return new RouteReply.Rejected(full.get());
         }
-        append(new RouteRecord.Defined(definition, paused));
+        append(new RouteRecord.Defined(definition, create.paused()));
         for (int partition = 0; partition < startOffsets.size(); partition++) {
             append(RouteRecord.Progress.initial(name, partition, startOffsets.get(partition)));
         }
         RouteState route = Objects.requireNonNull(routes.get(name));
         reconcile(route);
+        return route.summary(false);
+    }
+
+    private Optional<ApiError> checkSlots(Owner owner, int partitions) {
+        String noRoute = "the cluster has reached the limit of " + ROUTES_MAX + " routes; delete a route";
+        String noPartitions = tooManyPartitions((int) partitionSlots.used() + partitions);
+        return routeSlots
+                .check(owner, 1, new ApiError.PolicyViolation(noRoute))
+                .or(() -> partitionSlots.check(owner, partitions, new ApiError.PolicyViolation(noPartitions)));
+    }
+
+    private RouteReply takeOver(RouteState route, RunAs runAs) {
+        countSlots(route.definition.name(), -1);
+        Optional<ApiError> full = checkSlots(runAs.owner(), route.tasks.size());
+        countSlots(route.definition.name(), 1);
+        if (full.isPresent()) {
+            return new RouteReply.Rejected(full.get());
+        }
+        append(new RouteRecord.Defined(route.definition.withRunAs(runAs), false));
+        route.denial = "";
+        reconcile(route);
+        return route.summary(false);
+    }
+
+    private RouteReply delete(RouteState route) {
+        append(new RouteRecord.Removed(route.definition.name()));
+        Owner owner = route.definition.owner();
+        route.tasks.forEach((partition, task) -> {
+            if (task.stepInFlight && !owner.exempt()) {
+                orphanedSteps.put(new StepKey(route.definition.id(), partition), owner);
+                partitionSlots.add(owner, 1);
+            }
+        });
         return route.summary(false);
     }
 
@@ -159,6 +224,11 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
 
     private void onStepEnded(RouteState route, RouteState.Task task, StepResult result) {
         task.stepInFlight = false;
+        if (result instanceof StepResult.Denied denied) {
+            route.denial = denied.reason();
+            return;
+        }
+        route.denial = "";
         if (result instanceof StepResult.Failed failed) {
             task.problem = failed.problem();
             return;
@@ -172,18 +242,33 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             task.endOffset = scan.endOffset();
             if (!route.paused && scan.nextOffset() > task.progress.nextOffset()) {
                 appendProgress(
-                        task.progress, scan.nextOffset(), scan.selected(), scan.targetPartitions(), scan.counts());
+                        task.progress,
+                        scan.nextOffset(),
+                        scan.selected(),
+                        scan.rejections(),
+                        scan.targetPartitions(),
+                        scan.counts());
             }
         } else {
             task.problem = "";
             appendProgress(
-                    task.progress, task.progress.nextOffset(), List.of(), 0, ((StepResult.Copied) result).counts());
+                    task.progress,
+                    task.progress.nextOffset(),
+                    List.of(),
+                    Map.of(),
+                    0,
+                    ((StepResult.Copied) result).counts());
         }
         advance(route, task);
     }
 
     private void appendProgress(
-            RouteRecord.Progress before, long nextOffset, List<Long> pending, int targetPartitions, RouteCounts added) {
+            RouteRecord.Progress before,
+            long nextOffset,
+            List<Long> pending,
+            Map<Long, String> rejections,
+            int targetPartitions,
+            RouteCounts added) {
         long number = before.writeNumber() + (pending.isEmpty() ? 0 : 1);
         append(new RouteRecord.Progress(
                 before.name(),
@@ -191,6 +276,7 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
                 nextOffset,
                 number,
                 pending,
+                rejections,
                 targetPartitions,
                 before.counts().plus(added)));
         if (!added.equals(RouteCounts.NONE)) {
@@ -237,7 +323,13 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         } else if (partitions > SOURCE_PARTITIONS_MAX) {
             route.failure = tooManyPartitions(partitions);
         } else {
-            for (int partition = route.tasks.size(); partition < partitions; partition++) {
+            Owner owner = definition.owner();
+            long allowed = owner.exempt() ? partitions : route.tasks.size() + partitionSlots.available(owner);
+            route.overflow = allowed >= partitions
+                    ? ""
+                    : "the source has " + partitions + " partitions, but the owner's fair share covers only " + allowed
+                            + "; delete another route";
+            for (int partition = route.tasks.size(); partition < Math.min(partitions, allowed); partition++) {
                 append(RouteRecord.Progress.initial(definition.name(), partition, 0));
             }
             route.tasks.values().forEach(task -> advance(route, task));
@@ -264,12 +356,19 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             nextTickMillis = OptionalLong.empty();
             for (RouteState route : routes.values()) {
                 route.tasks.values().forEach(task -> startIfIdle(RouteEffect.Step.Kind.MEASURE, route, task));
+                if (!route.overflow.isEmpty()) {
+                    reconcile(route);
+                }
             }
             load = new Load(
                     routes.values().stream().mapToLong(RouteState::lag).sum(),
                     routes.values().stream()
                             .filter(route -> !route.problem().isEmpty())
-                            .count());
+                            .count(),
+                    routes.values().stream()
+                            .filter(RouteState::isDenied)
+                            .map(route -> route.definition.name())
+                            .toList());
         }
         return takeChange(nowMillis);
     }

@@ -17,6 +17,9 @@ final class DeadLetterPlanner {
     /** An upper bound on the size of the headers that a dead letter gains. */
     private static final int HEADER_BYTES = 2_048;
 
+    /** The approximate size of those headers without the group and the reason. */
+    private static final int FIXED_HEADER_BYTES = 128;
+
     private final ShareGroupState state;
     private final ShareContext context;
     private final Map<Long, Long> topicsByEffect = new HashMap<>();
@@ -43,7 +46,9 @@ final class DeadLetterPlanner {
                         new WriteId(
                                 state.header.getWriter(),
                                 writing.first().delivery.getWriteNumber()),
-                        writing.stream().map(DeadLetterPlanner::describe).toList()));
+                        writing.stream().map(DeadLetterPlanner::describe).toList(),
+                        state.consumer(),
+                        writing.stream().mapToLong(this::chargedBytes).sum()));
             }
         });
     }
@@ -51,6 +56,17 @@ final class DeadLetterPlanner {
     private static ShareEffect.FailedMessage describe(TrackedMessage message) {
         return new ShareEffect.FailedMessage(
                 message.location(), Math.max(0, message.delivery.getCount() - 1), message.delivery.getReason());
+    }
+
+    private long chargedBytes(TrackedMessage message) {
+        return (long) message.stored.getSizeBytes()
+                + FIXED_HEADER_BYTES
+                + state.name.length()
+                + message.delivery.getReasonBytes().size();
+    }
+
+    void cancel(long effectId) {
+        topicsByEffect.remove(effectId);
     }
 
     private void commitIntent(NavigableSet<TrackedMessage> failed) {

@@ -145,7 +145,9 @@ final class ScanPlanner {
                         isRedrive ? key.topicId() : 0,
                         isRedrive ? "" : state.settings.filter(),
                         Math.min(RECORDS_MAX, Math.max(stock, context.limits.groupTrackedMin())),
-                        ++context.scansInFlight <= LONG_POLLS_MAX ? LONG_POLL_MILLIS : SHORT_POLL_MILLIS);
+                        ++context.scansInFlight <= LONG_POLLS_MAX ? LONG_POLL_MILLIS : SHORT_POLL_MILLIS,
+                        state.consumer(),
+                        !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key));
                 inFlight.put(scan.id(), scan);
                 scanning.add(key);
                 context.effects.add(scan);
@@ -165,11 +167,25 @@ final class ScanPlanner {
             return cursor.getPosition() < cursor.getEndOffset()
                     && deliverable.values().stream().mapToInt(Set::size).sum() < 3 * context.limits.readAhead();
         }
-        return (state.settings.ttlMillis() > 0 || demandUntilMillis.getOrDefault(key.topicId(), 0L) > context.nowMillis)
+        return (state.settings.ttlMillis() > 0 || hasDemand(key))
                 && deliverable
                                 .getOrDefault(key, Collections.emptyNavigableSet())
                                 .size()
                         < stock;
+    }
+
+    private boolean hasDemand(PartitionKey key) {
+        return demandUntilMillis.getOrDefault(key.topicId(), 0L) > context.nowMillis;
+    }
+
+    private static PartitionKey cursorKeyOf(ShareEffect.Scan scan) {
+        return scan.redrivenTopicId() != 0
+                ? new PartitionKey(scan.redrivenTopicId(), REDRIVE_PARTITION)
+                : scan.partition();
+    }
+
+    void cancel(long effectId) {
+        Optional.ofNullable(inFlight.remove(effectId)).ifPresent(scan -> scanning.remove(cursorKeyOf(scan)));
     }
 
     void onScanned(ShareCommand.Scanned result) {
@@ -178,7 +194,7 @@ final class ScanPlanner {
             return; // the scan of a deleted group with the same name
         }
         boolean isRedrive = scan.redrivenTopicId() != 0;
-        PartitionKey key = isRedrive ? new PartitionKey(scan.redrivenTopicId(), REDRIVE_PARTITION) : scan.partition();
+        PartitionKey key = cursorKeyOf(scan);
         scanning.remove(key);
         StoredCursor cursor = state.cursors.get(key);
         if (cursor == null

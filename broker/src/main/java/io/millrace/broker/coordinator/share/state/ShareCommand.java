@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.share.state;
 
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.RunAs;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -18,8 +19,19 @@ public sealed interface ShareCommand {
      *
      * @param nonce a random string that distinguishes a new group from a deleted one with the same name
      */
-    record Heartbeat(String group, String memberId, String clientId, List<SubscribedTopic> topics, String nonce)
-            implements ShareCommand {}
+    record Heartbeat(
+            String group, String memberId, String clientId, List<SubscribedTopic> topics, String nonce, RunAs runAs)
+            implements ShareCommand {
+        public Heartbeat(String group, String memberId, String clientId, List<SubscribedTopic> topics, String nonce) {
+            this(group, memberId, clientId, topics, nonce, RunAs.NONE);
+        }
+    }
+
+    /**
+     * The result of an effect that has done nothing, because the consumer lacks a right or has used up its quota. The
+     * effect does not wait, because all groups share the runtime's effects in flight.
+     */
+    record Postponed(String group, long effectId, boolean scan) implements ShareCommand {}
 
     /** Leaves a group, and returns the member's leases as {@link Action#RETURN} does. */
     record Leave(String group, String memberId) implements ShareCommand {}

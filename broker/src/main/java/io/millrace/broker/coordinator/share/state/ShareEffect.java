@@ -3,6 +3,7 @@ package io.millrace.broker.coordinator.share.state;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.RunAs;
 import java.util.List;
 
 /** Work that a share coordinator does on other partitions. */
@@ -16,6 +17,7 @@ public sealed interface ShareEffect extends Effect {
      * Reads a partition, and results in {@link ShareCommand.Scanned}.
      *
      * @param redrivenTopicId if not 0, the partition holds dead letters, and the group's from this topic are wanted
+     * @param unattended whether no authorized request has asked for the messages, so only {@code ttl.ms} needs them
      */
     record Scan(
             String group,
@@ -25,13 +27,22 @@ public sealed interface ShareEffect extends Effect {
             long redrivenTopicId,
             String filter,
             int recordsMax,
-            long waitMillis)
+            long waitMillis,
+            RunAs runAs,
+            boolean unattended)
             implements ShareEffect {}
 
     record FailedMessage(MessageLocation location, int retryCount, String reason) {}
 
     /** Copies messages of a topic to its dead-letter topic, and results in {@link ShareCommand.DeadLettersWritten}. */
-    record WriteDeadLetters(String group, long id, long topicId, WriteId write, List<FailedMessage> messages)
+    record WriteDeadLetters(
+            String group,
+            long id,
+            long topicId,
+            WriteId write,
+            List<FailedMessage> messages,
+            RunAs runAs,
+            long sizeBytes)
             implements ShareEffect {
         @Override
         public String toString() {

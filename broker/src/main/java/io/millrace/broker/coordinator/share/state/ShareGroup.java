@@ -7,6 +7,7 @@ import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.RunAs;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -29,6 +30,8 @@ final class ShareGroup {
     private static final long SESSION_MILLIS = 45_000;
     private static final long CHECK_INTERVAL_MILLIS = 5_000;
 
+    private static final long POSTPONE_MILLIS = 1_000;
+
     private record Session(String clientId, List<Long> topicIds, long untilMillis) {}
 
     private record JoinKey(String group, String memberId) {}
@@ -43,6 +46,9 @@ final class ShareGroup {
     private final NavigableMap<String, Session> members = new TreeMap<>();
     /** The members whose heartbeats wait for start offsets. */
     private final NavigableSet<String> joining = new TreeSet<>();
+
+    /** The effects that start again at the next check. Their planners treat them as in flight until then. */
+    private final List<Long> postponedEffects = new ArrayList<>();
 
     private long checkAtMillis;
 
@@ -78,6 +84,9 @@ final class ShareGroup {
         Optional<ApiError> error = Optional.empty();
         if (command instanceof ShareCommand.Scanned scanned) {
             scans.onScanned(scanned);
+        } else if (command instanceof ShareCommand.Postponed postponed) {
+            postponedEffects.add(postponed.effectId());
+            checkAtMillis = Math.min(checkAtMillis, context.nowMillis + POSTPONE_MILLIS);
         } else if (command instanceof ShareCommand.DeadLettersWritten written) {
             deadLetters.onWritten(written);
         } else if (command instanceof ShareCommand.Leave leave) {
@@ -104,6 +113,7 @@ final class ShareGroup {
             }
             topicIds.add(topic.id());
         }
+        recordConsumer(heartbeat.runAs(), !members.containsKey(memberId));
         members.put(memberId, new Session(heartbeat.clientId(), topicIds, context.nowMillis + SESSION_MILLIS));
         boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
         if (!ready) {
@@ -112,6 +122,18 @@ final class ShareGroup {
                     Optional.of(new Decision.Deferral(new JoinKey(state.name, memberId), LeaseManager.WAIT_MILLIS_MAX));
         }
         return new ShareReply.Joined(ready, state.settings.leaseMillis());
+    }
+
+    /** Only a new member changes the host, or the members of one principal would cause a write with each heartbeat. */
+    private void recordConsumer(RunAs runAs, boolean joins) {
+        StoredShareGroup.Builder header = state.header.toBuilder()
+                .setConsumer(runAs.owner().principal())
+                .setConsumerHost(runAs.host())
+                .setConsumerMechanism(runAs.mechanism());
+        if (!header.getConsumer().equals(state.header.getConsumer())
+                || (joins && !header.build().equals(state.header))) {
+            state.write(header);
+        }
     }
 
     private void alter(ShareCommand.Alter alter) {
@@ -136,6 +158,9 @@ final class ShareGroup {
         leases.expire();
         if (checkAtMillis <= context.nowMillis) {
             checkAtMillis = context.nowMillis + CHECK_INTERVAL_MILLIS;
+            postponedEffects.forEach(scans::cancel);
+            postponedEffects.forEach(deadLetters::cancel);
+            postponedEffects.clear();
             members.values().removeIf(session -> session.untilMillis() <= context.nowMillis);
         }
     }

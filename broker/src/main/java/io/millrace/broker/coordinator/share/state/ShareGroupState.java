@@ -11,6 +11,7 @@ import io.millrace.broker.coordinator.format.StoredShareMessages;
 import io.millrace.broker.coordinator.format.StoredShareRecord;
 import io.millrace.broker.coordinator.format.StoredTransition;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.RunAs;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -90,6 +91,12 @@ final class ShareGroupState {
     /** Returns the principal that created the group. */
     Owner owner() {
         return new Owner(header.getOwner(), header.getOwnerExempt());
+    }
+
+    /** Returns the identity for background work. The group's creator may have no rights on its topics. */
+    RunAs consumer() {
+        return new RunAs(
+                new Owner(header.getConsumer(), false), header.getConsumerHost(), header.getConsumerMechanism());
     }
 
     static PartitionKey keyOf(StoredCursor cursor) {

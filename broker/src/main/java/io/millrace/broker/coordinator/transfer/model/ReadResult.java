@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.transfer.model;
 
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.List;
 
@@ -16,5 +18,14 @@ public record ReadResult(
         List<StoredRecord> records, long nextOffset, long logStartOffset, long endOffset, boolean topicDeleted) {
     public ReadResult {
         records = List.copyOf(records);
+    }
+
+    /** Returns the uncompressed size of the records below an offset. */
+    public long sizeBytesBelow(long offset) {
+        return records.stream()
+                .filter(record -> record.offset() < offset)
+                .mapToLong(it ->
+                        RecordBatchBuilder.sizeOfBatchOf(it.key(), it.value(), it.headers()) - RecordBatch.HEADER_SIZE)
+                .sum();
     }
 }

@@ -2,17 +2,26 @@ package io.millrace.broker.coordinator.route.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.RunAs;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 class RouteStateMachineTest {
     private final RouteStateMachine machine = new RouteStateMachine();
 
     private static RouteDefinition route(String name, long from, long to) {
-        return new RouteDefinition(name, from + ">" + to, "t" + from, from, "t" + to, to, "");
+        return new RouteDefinition(name, from + ">" + to, "t" + from, from, "t" + to, to, "", RunAs.NONE);
     }
 
     private RouteReply create(String name, long from, long to) {
@@ -56,7 +65,7 @@ class RouteStateMachineTest {
         machine.handle(delete, 0);
         create("a", 1, 3);
 
-        StepResult scan = new StepResult.Scanned(List.of(1L), 5, 5, 1, RouteCounts.NONE);
+        StepResult scan = new StepResult.Scanned(List.of(1L), Map.of(), 5, 5, 1, RouteCounts.NONE);
         assertThat(machine.handle(new RouteCommand.StepEnded(route("a", 1, 2), 0, scan), 0)
                         .records())
                 .isEmpty();
@@ -83,5 +92,58 @@ class RouteStateMachineTest {
 
         assertThat(machine.metadataChanged(ClusterMetadata.EMPTY, 0).effects()).isEmpty();
         assertThat(describe("a").failed()).isTrue();
+    }
+
+    @Test
+    void eachOwnerHasAFairShareOfTheRoutes() {
+        for (int i = 0; i < 50; i++) {
+            assertThat(createAs("eve", "r" + i, 1)).isInstanceOf(RouteReply.Summary.class);
+        }
+        assertThat(createAs("eve", "more", 1).toString()).contains("FairShareExceeded");
+        assertThat(createAs("bob", "more", 1)).isInstanceOf(RouteReply.Summary.class);
+        assertThat(machine.handle(new RouteCommand.TakeOver("more", "1>2", user("eve")), 0)
+                        .reply()
+                        .toString())
+                .contains("FairShareExceeded");
+    }
+
+    @Test
+    void deletedRouteKeepsItsShareOfPartitionsUntilItsStepsEnd() {
+        createAs("eve", "wide", 500);
+        machine.handle(new RouteCommand.Delete("wide", "1>2"), 0);
+        assertThat(createAs("eve", "next", 1).toString()).contains("route_partitions");
+
+        machine.handle(new RouteCommand.StepEnded(route("wide", 1, 2), 0, new StepResult.Measured(0)), 0);
+
+        assertThat(createAs("eve", "next", 1)).isInstanceOf(RouteReply.Summary.class);
+    }
+
+    @Test
+    void addedPartitionsCannotExceedTheFairShare() {
+        createAs("eve", "grown", 1);
+        TreeMap<String, TopicMetadata> topics = new TreeMap<>();
+        for (int id = 1; id <= 2; id++) {
+            topics.put(
+                    "t" + id,
+                    new TopicMetadata("t" + id, id, new UUID(0, id), 1, Collections.nCopies(900, List.of(1))));
+        }
+
+        machine.metadataChanged(
+                new ClusterMetadata(
+                        Optional.of("c"), 1, OptionalInt.of(1), new TreeMap<>(), new TreeSet<>(), topics, 9),
+                0);
+
+        assertThat(describe("grown").partitions()).hasSize(500);
+        assertThat(describe("grown").error()).contains("900 partitions", "fair share");
+    }
+
+    private RouteReply createAs(String user, String name, int partitions) {
+        RouteDefinition route = route(name, 1, 2).withRunAs(user(user));
+        return machine.handle(new RouteCommand.Create(route, Collections.nCopies(partitions, 0L)), 0)
+                .reply();
+    }
+
+    private static RunAs user(String name) {
+        return new RunAs(new Owner("User:" + name, false), "10.0.0.1", "token");
     }
 }

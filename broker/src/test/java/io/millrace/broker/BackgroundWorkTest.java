@@ -1,0 +1,281 @@
+package io.millrace.broker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.MessageServiceGrpc;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Tests that routes and share groups stay within the rights and quotas of their owners. Each test has a user, $U, with
+ * all rights on its own name prefix. A quota of one byte per second admits one record and then nothing for minutes.
+ */
+@Tag("slow")
+@Timeout(60)
+class BackgroundWorkTest {
+    private static final String PASSWORD = "a-secret-password";
+    private static final String ROUTE = "{'name':'$U.r'}";
+
+    private static TestBroker broker;
+    private static AnyRequestClient admin;
+    private static int tests;
+
+    private final String user = "eve" + ++tests;
+    private final AnyRequestClient eve = client(user, PASSWORD);
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        broker = TestBroker.startSecure(directory, Map.of());
+        admin = client(TestBroker.ADMIN, TestBroker.ADMIN_PASSWORD);
+    }
+
+    @AfterAll
+    static void stop() {
+        broker.close();
+    }
+
+    @BeforeEach
+    void createUser() throws Exception {
+        call(admin, "CreateUser", "{'name':'$U','password':'" + PASSWORD + "'}");
+        for (String type : List.of("TOPIC", "GROUP")) {
+            call(
+                    admin,
+                    "CreateAcls",
+                    "{'acls':[{'principal':'User:$U','operation':'ALL','host':'127.0.0.1',"
+                            + "'patternType':'PREFIXED','resourceName':'$U.','resourceType':'" + type + "'}]}");
+        }
+        createTopics("a", "b");
+    }
+
+    @Test
+    void deadLettersNeedTheRightToReadTheirSource() throws Exception {
+        createTopics("a.dlq", "a.dlq.dlq");
+        call(eve, "Fetch", "{'topic':'$U.a.dlq.dlq'}");
+        call(admin, "CreateAcls", denial("ALL", "a"));
+
+        assertThat(List.of(
+                        send(eve, "Fetch", "{'topic':'$U.a.dlq'}"),
+                        send(eve, "Fetch", "{'topic':'$U.a.dlq.dlq'}"),
+                        send(eve, "GetDeadLetter", "{'topic':'$U.a'}"),
+                        send(eve, "ListDeadLetters", "{'topic':'$U.a'}"),
+                        send(eve, "Receive", "{'subscribe':{'group':'$U.g','topics':['$U.a.dlq']}}"),
+                        send(eve, "CreateRoute", "{'name':'$U.r','sourceTopic':'$U.a.dlq','targetTopic':'$U.b'}")))
+                .allSatisfy(it ->
+                        assertThat(it).contains("NOT_AUTHORIZED", user + ".a").doesNotContain(".dlq"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"ALL,a,READ", "WRITE,b,WRITE"})
+    void routePausesWhileItsOwnerLacksARight(String denied, String topic, String missing) throws Exception {
+        route(eve, "r", "a", "b");
+        call(admin, "CreateAcls", denial(denied, topic));
+        produce("a");
+
+        assertThat(await(eve, "DescribeRoute", ROUTE, "PAUSED")).contains("User:" + user, missing);
+        assertThat(call(admin, "ResumeRoute", ROUTE)).contains("PAUSED");
+        await(admin, "GET /metrics", "", "millrace_routes_denied 1");
+        assertThat(size("b")).isZero();
+
+        call(admin, "DeleteAcls", denial(denied, topic));
+        assertThat(await(eve, "DescribeRoute", ROUTE, "routed_records: 1")).contains("RUNNING");
+        call(admin, "CreateAcls", denial(denied, topic));
+        call(eve, "DeleteRoute", ROUTE);
+    }
+
+    @Test
+    void routeOfADeletedUserStaysPausedAfterARestoreUntilItIsTakenOver() throws Exception {
+        route(eve, "r", "a", "b");
+        call(admin, "DeleteUser", "{'name':'$U'}");
+        produce("a");
+        await(admin, "DescribeRoute", ROUTE, "PAUSED");
+        String saved = broker.http("/api/v1/routes/" + user + ".r").body();
+        call(admin, "DeleteRoute", ROUTE);
+
+        call(admin, "ImportRoute", saved);
+
+        await(admin, "DescribeRoute", ROUTE, "access_denied: true");
+        await(admin, "GET /api/v1/health", "", "ROUTE_NOT_AUTHORIZED");
+        assertThat(size("b")).isZero();
+        assertThat(call(admin, "ResumeRoute", "{'name':'$U.r','takeOwnership':true}"))
+                .contains("User:admin", "RUNNING");
+        awaitSize("b", 1);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"produce", "fetch"})
+    void chainedRoutesShareTheQuotaOfTheirOwner(String rate) throws Exception {
+        createTopics("c", "d");
+        for (int i = 0; i < 5; i++) {
+            route(eve, "ab" + i, "a", "b");
+            route(eve, "bc" + i, "b", "c");
+        }
+        setQuota(rate, 1);
+        produce("a");
+        awaitSize("b", 1);
+
+        route(admin, "other", "b", "d");
+        awaitSize("d", 1);
+        assertThat(size("b") + size("c")).isOne();
+        assertThat(call(eve, "ListRoutes", "{}")).doesNotContain("error", "PAUSED");
+
+        setQuota(rate, 0);
+        awaitSize("c", 25);
+    }
+
+    @Test
+    void rejectedRecordBecomesOneDeadLetterEvenIfItIsRoutedBack() throws Exception {
+        call(admin, "AlterTopic", "{'name':'$U.b','settings':{'max.message.bytes':'1024'}}");
+        route(eve, "r", "a", "b");
+        produce("a");
+        await(eve, "DescribeRoute", ROUTE, "rejected_records: 1");
+
+        assertThat(call(eve, "ListDeadLetters", "{'topic':'$U.a'}")).contains("route " + user + ".r", "1024");
+        assertThat(call(eve, "GetDeadLetter", "{'topic':'$U.a'}")).contains("dlq.route", "x".repeat(1_200));
+        route(eve, "back", "a.dlq", "a");
+        await(eve, "DescribeRoute", ROUTE, "rejected_records: 2");
+        assertThat(size("a.dlq")).isOne();
+    }
+
+    @Test
+    void deadLettersOfShareGroupsAreChargedToTheirConsumer() throws Exception {
+        createTopics("a.dlq", "b.dlq");
+        for (int i = 0; i < 5; i++) {
+            expireAll(eve, "g" + i, "a");
+        }
+        setQuota("produce", 1);
+        produce("a");
+        awaitSize("a.dlq", 1);
+
+        expireAll(admin, "other", "b");
+        produce("b");
+        awaitSize("b.dlq", 1);
+        assertThat(size("a.dlq")).isOne();
+
+        setQuota("produce", 0);
+        awaitSize("a.dlq", 5);
+    }
+
+    @Test
+    void shareGroupStopsExpiringMessagesThatItsConsumerMayNotRead() throws Exception {
+        createTopics("a.dlq", "b.dlq");
+        call(eve, "Receive", "{'subscribe':{'group':'$U.g','topics':['$U.a']}}");
+        call(admin, "CreateAcls", denial("ALL", "a"));
+        call(eve, "AlterShareGroup", "{'group':'$U.g','settings':{'ttl.ms':'1'}}");
+        produce("a");
+
+        expireAll(admin, "other", "b");
+        produce("b");
+        awaitSize("b.dlq", 1);
+        assertThat(size("a.dlq")).isZero();
+
+        call(admin, "DeleteAcls", denial("ALL", "a"));
+        awaitSize("a.dlq", 1);
+    }
+
+    @Test
+    void deadLetterListingIsChargedForWhatItReads() throws Exception {
+        createTopics("a.dlq");
+        produce("a.dlq");
+        call(eve, "AlterShareGroup", "{'group':'$U.g'}");
+        assertUsesUpTheFetchQuota("ListDeadLetters", "{'topic':'$U.a','group':'$U.g'}");
+    }
+
+    @Test
+    void recordOfAScheduledMessageIsChargedToItsReader() throws Exception {
+        String stored = call(
+                eve,
+                "ScheduleMessages",
+                "{'topic':'$U.a','messages':[{'delayMillis':3600000,'record':" + record() + "}]}");
+        String id = stored.replaceAll("(?s).*\"(" + user + "\\.a:\\d+)\".*", "$1");
+        assertUsesUpTheFetchQuota("DescribeScheduledMessage", "{'id':'" + id + "','includeRecord':true}");
+    }
+
+    private void assertUsesUpTheFetchQuota(String request, String json) throws Exception {
+        setQuota("fetch", 1);
+        call(eve, request, json);
+        assertThat(send(eve, request, json)).contains("QUOTA_EXCEEDED");
+    }
+
+    private void expireAll(AnyRequestClient consumer, String group, String topic) throws Exception {
+        call(admin, "AlterShareGroup", "{'group':'$U." + group + "','settings':{'ttl.ms':'1'}}");
+        call(consumer, "Receive", "{'subscribe':{'group':'$U." + group + "','topics':['$U." + topic + "']}}");
+    }
+
+    private void route(AnyRequestClient owner, String name, String from, String to) throws Exception {
+        call(
+                owner,
+                "CreateRoute",
+                "{'name':'$U.%s','sourceTopic':'$U.%s','targetTopic':'$U.%s','fromBeginning':true}"
+                        .formatted(name, from, to));
+    }
+
+    private void createTopics(String... names) throws Exception {
+        for (String name : names) {
+            call(admin, "CreateTopic", "{'name':'$U." + name + "','partitions':1,'replicationFactor':1}");
+        }
+    }
+
+    private void setQuota(String rate, int bytes) throws Exception {
+        call(admin, "AlterQuota", "{'principal':'User:$U','" + rate + "BytesPerSecond':" + bytes + "}");
+    }
+
+    private void produce(String topic) throws Exception {
+        call(admin, "Produce", "{'topic':'$U." + topic + "','records':{'records':[" + record() + "]}}");
+    }
+
+    private static String record() {
+        return "{'value':'" + "eHh4".repeat(400) + "'}";
+    }
+
+    private static String denial(String operation, String topic) {
+        return "{'acls':[{'principal':'User:$U','permission':'DENY','resourceType':'TOPIC','operation':'" + operation
+                + "','resourceName':'$U." + topic + "'}]}";
+    }
+
+    private long size(String topic) {
+        return MessageServiceGrpc.newBlockingStub(broker.channel())
+                .fetch(FetchRequest.newBuilder().setTopic(user + "." + topic).build())
+                .getHighWatermark();
+    }
+
+    private void awaitSize(String topic, int records) {
+        while (size(topic) < records) {
+            Thread.onSpinWait();
+        }
+    }
+
+    private String await(AnyRequestClient client, String request, String json, String expected) throws Exception {
+        String response;
+        do {
+            response = call(client, request, json);
+        } while (!response.contains(expected));
+        return response;
+    }
+
+    private String call(AnyRequestClient client, String request, String json) throws Exception {
+        String response = send(client, request, json);
+        assertThat(response).doesNotContainPattern("\\breason: [A-Z]");
+        return response;
+    }
+
+    private String send(AnyRequestClient client, String request, String json) throws Exception {
+        return client.send(request, json.replace("$U", user));
+    }
+
+    private static AnyRequestClient client(String user, String password) {
+        return new AnyRequestClient(broker, Optional.of(TestBroker.basic(user, password)), Optional.empty());
+    }
+}
