@@ -1,5 +1,8 @@
 package io.millrace.broker;
 
+import io.millrace.broker.capacity.WorkBacklog;
+import io.millrace.broker.listener.net.FrameQueue;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
@@ -68,10 +71,11 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
     /** Opens the client port. A graceful shutdown closes it and drains the requests in flight. */
     CompletionStage<InetSocketAddress> serveClients(
             ActorSystem<?> system, LiveSettings live, Apis apis, Readiness readiness, ClientPortMeters meters) {
-        List<ClientProtocol> protocols = List.of(
+        var queues = new FrameQueue.Shared(ClientDispatchers.requests(system), new WorkBacklog("unparsed_request_bytes", 2 * live.get().clientListener().limits().receiveBytesMax()));
+List<ClientProtocol> protocols = List.of(
                 new GrpcServer(system, live, apis, readiness::isReady),
-                new NativeProtocol(apis, live.get(), system.executionContext()),
-                new KafkaProtocol(apis, live, system.executionContext(), meters));
+                new NativeProtocol(apis, live.get(), queues),
+                new KafkaProtocol(apis, live, queues, meters));
         registerMeters(meters, protocols);
         clients.connections().setQuota(apis.quotas().connections());
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);

@@ -1,5 +1,7 @@
 package io.millrace.broker;
 
+import akka.actor.typed.DispatcherSelector;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -159,8 +161,9 @@ final class RequestServices {
                 shared.clocks()::latestMillis,
                 resources.metrics().requests()::recordError);
         resources.metrics().requests().registerAuthenticationFailures(ClusterAuthenticator.MECHANISMS);
-        Apis apis = Apis.create(liveSettings, backend, system.executionContext());
+        Apis apis = Apis.create(liveSettings, backend, ClientDispatchers.requests(system));
         registerGauges(gateway, apis, health, lags);
+List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::filterBacklog).forEach(resources.metrics().capacities()::register);
         resources
                 .management()
                 .initialize(new ManagementBackend.Components(
@@ -217,7 +220,7 @@ final class RequestServices {
                 resources.authorizer(shared.metadata()::current)::isSuperUser,
                 () -> Math.max(
                         liveSettings.get().clientListener().pendingBytesMax() / 2, 2L * settings.requestBytesMax()),
-                QuotaScheduler.system(context.getSystem().executionContext()),
+                QuotaScheduler.system(ClientDispatchers.requests(context.getSystem())),
                 new QuotaMetrics(
                         meters::recordProduceThrottle, meters::recordFetchThrottle, meters::recordConnectionOverQuota));
     }
@@ -241,7 +244,7 @@ final class RequestServices {
                 () -> liveSettings.get().clientListener().pendingBytesMax(),
                 () -> liveSettings.get().clientListener().pendingRequestsMax(),
                 resources.metrics().requests(),
-                startTracer());
+                startTracer(), ClientDispatchers.requests(context.getSystem()));
     }
 
     private WriteTracer startTracer() {
@@ -281,7 +284,7 @@ final class RequestServices {
         return new InspectionService(
                 shared.leaders(),
                 core.leaderDirectory(),
-                context.spawn(ReplicaInspector.create(core.replicas()), "replica-inspector"),
+                context.spawn(ReplicaInspector.create(core.replicas()), "replica-inspector", DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)),
                 behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()));
     }
 

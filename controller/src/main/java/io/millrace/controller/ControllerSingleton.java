@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.SupervisorStrategy;
@@ -41,7 +42,7 @@ public final class ControllerSingleton {
         this.manager = Adapter.actorOf(
                 parent,
                 ClusterSingletonManager.props(
-                        Adapter.props(() -> supervised),
+                        Adapter.props(() -> supervised).withDispatcher(ClientDispatchers.COORDINATORS),
                         ControllerCommand.Stop.INSTANCE,
                         ClusterSingletonManagerSettings.create(
                                 parent.getSystem().classicSystem())),

@@ -1,5 +1,7 @@
 package io.millrace.broker.routing;
 
+import io.millrace.partition.dispatch.Tenant;
+import java.util.concurrent.Executor;
 import akka.actor.typed.ActorRef;
 import io.millrace.broker.error.ApiError;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -13,7 +15,10 @@ import java.util.concurrent.CompletionStage;
  * with an {@link io.millrace.broker.error.ApiException}.
  */
 public final class PartitionCall {
-    private final PartitionTarget target;
+
+private final Tenant tenant = Tenant.current();
+private final Executor executor;
+private final PartitionTarget target;
     private final PartitionRequest request;
     private final long deadlineMillis;
     private final OptionalInt requiredLeader;
@@ -26,7 +31,8 @@ public final class PartitionCall {
             PartitionRequest request,
             long deadlineMillis,
             OptionalInt requiredLeader,
-            ActorRef<RequestRouter.Command> router) {
+            ActorRef<RequestRouter.Command> router, Executor executor) {
+this.executor = executor;
         this.target = target;
         this.request = request;
         this.deadlineMillis = deadlineMillis;
@@ -34,7 +40,8 @@ public final class PartitionCall {
         this.router = router;
     }
 
-    public CompletionStage<PartitionReply> response() {
+    /** Returns the response. Dependent stages run as the tenant that sent the request. */
+public CompletionStage<PartitionReply> response() {
         return response;
     }
 
@@ -84,11 +91,21 @@ public final class PartitionCall {
         return cancelled;
     }
 
-    void succeed(PartitionReply reply) {
-        response.complete(reply);
-    }
+void succeed(PartitionReply reply) {
+resume(() -> response.complete(reply));
+}
 
     void fail(ApiError error) {
-        response.completeExceptionally(error.asException());
+        resume(() -> response.completeExceptionally(error.asException()));
     }
+
+
+/** A coordinator's reply can take long to decode, and a router shares its threads with Raft. */
+private void resume(Runnable completion) {
+    if (request instanceof PartitionRequest.Coordinate) {
+        tenant.on(executor).execute(completion);
+    } else {
+        tenant.run(completion);
+    }
+}
 }

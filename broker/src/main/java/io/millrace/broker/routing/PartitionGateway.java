@@ -1,5 +1,6 @@
 package io.millrace.broker.routing;
 
+import java.util.concurrent.Executor;
 import akka.actor.typed.ActorRef;
 import io.millrace.broker.error.ApiError;
 import java.util.List;
@@ -20,6 +21,7 @@ public final class PartitionGateway {
     private final IntSupplier pendingRequestsMax;
     private final RequestListener listener;
     private final WriteTracer tracer;
+private final Executor executor;
     private final AtomicLong pendingBytes = new AtomicLong();
     /**
      * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
@@ -40,23 +42,24 @@ public final class PartitionGateway {
             LongSupplier pendingBytesMax,
             IntSupplier pendingRequestsMax,
             RequestListener listener) {
-        this(routers, clockMillis, pendingBytesMax, pendingRequestsMax, listener, WriteTracer.NONE);
+        this(routers, clockMillis, pendingBytesMax, pendingRequestsMax, listener, WriteTracer.NONE, Runnable::run);
     }
 
-    /** Creates a gateway that traces writes. */
+    /** Creates a gateway that traces writes, and completes the calls to coordinators on an executor. */
     public PartitionGateway(
             List<ActorRef<RequestRouter.Command>> routers,
             LongSupplier clockMillis,
             LongSupplier pendingBytesMax,
             IntSupplier pendingRequestsMax,
             RequestListener listener,
-            WriteTracer tracer) {
+            WriteTracer tracer, Executor executor) {
         this.routers = List.copyOf(routers);
         this.clockMillis = clockMillis;
         this.pendingBytesMax = pendingBytesMax;
         this.pendingRequestsMax = pendingRequestsMax;
         this.listener = listener;
         this.tracer = tracer;
+this.executor = executor;
     }
 
     /** Returns the current time on the clock that deadlines use. */
@@ -91,7 +94,7 @@ public final class PartitionGateway {
             PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
         ActorRef<RequestRouter.Command> router =
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
-        PartitionCall call = new PartitionCall(target, request, deadlineMillis, requiredLeader, router);
+        PartitionCall call = new PartitionCall(target, request, deadlineMillis, requiredLeader, router, executor);
         int size = request.sizeBytes();
         int requestsMax = pendingRequestsMax.getAsInt();
         long bytesMax = pendingBytesMax.getAsLong();

@@ -1,5 +1,6 @@
 package io.millrace.controller.quorum;
 
+import java.util.concurrent.Executor;
 import static io.millrace.controller.Samples.register;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -162,7 +163,7 @@ class MetadataReplicaTest {
         }
 
         @Override
-        public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex) {
+        public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex, Executor executor) {
             throw new UnsupportedOperationException();
         }
 

@@ -17,11 +17,7 @@ public final class HandOffExecutorConfigurator extends ExecutorServiceConfigurat
 
     public HandOffExecutorConfigurator(Config dispatcher, DispatcherPrerequisites prerequisites) {
         super(dispatcher, prerequisites);
-        Config size = dispatcher.getConfig("fork-join-executor");
-        int scaledParallelism =
-                (int) Math.ceil(Runtime.getRuntime().availableProcessors() * size.getDouble("parallelism-factor"));
-        this.parallelism =
-                Math.max(size.getInt("parallelism-min"), Math.min(size.getInt("parallelism-max"), scaledParallelism));
+        this.parallelism = parallelismOf(dispatcher);
         this.blocks = dispatcher.hasPath("blocks") && dispatcher.getBoolean("blocks");
     }
 
@@ -30,5 +26,12 @@ public final class HandOffExecutorConfigurator extends ExecutorServiceConfigurat
         // Akka's handler shuts the broker down after a fatal error.
         Thread.UncaughtExceptionHandler exceptionHandler = ((MonitorableThreadFactory) threads).exceptionHandler();
         return () -> new HandOffExecutor(id, parallelism, blocks, exceptionHandler);
+    }
+
+
+    static int parallelismOf(Config dispatcher) {
+        Config size = dispatcher.getConfig("fork-join-executor");
+        int scaled = (int) Math.ceil(Runtime.getRuntime().availableProcessors() * size.getDouble("parallelism-factor"));
+        return Math.max(size.getInt("parallelism-min"), Math.min(size.getInt("parallelism-max"), scaled));
     }
 }

@@ -1,5 +1,7 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.broker.capacity.CapacityUsage;
+import io.millrace.partition.dispatch.Tenant;
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
 import akka.stream.javadsl.Source;
@@ -135,6 +137,11 @@ public final class FetchApi {
     public long filterFailures() {
         return filters.failures();
     }
+
+/** Returns the reads that wait for their filters. */
+public CapacityUsage filterBacklog() {
+return filters.usage();
+}
 
     /** Fetches once. The response is charged to the context's account until that is closed. */
     public CompletionStage<FetchResponse> fetch(FetchRequest request, ReadContext context) {
@@ -324,7 +331,7 @@ public final class FetchApi {
                 },
                 exceptionMapper::toApiError);
         CompletionStage<List<MultiPartitionFetch.Outcome>> outcomes = multiFetch.start();
-        CompletableFuture.delayedExecutor(SLOW_PARTITION_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS, executor)
+        CompletableFuture.delayedExecutor(SLOW_PARTITION_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(executor))
                 .execute(multiFetch::skipSlowPartitions);
         return outcomes.thenApplyAsync(
                 all -> response(

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.error.ApiError;
@@ -120,7 +121,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             return CompletableFuture.failedFuture(thrown);
         }
         Executor later =
-                CompletableFuture.delayedExecutor(OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, backend.executor());
+                CompletableFuture.delayedExecutor(OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(backend.executor()));
         return CompletableFuture.runAsync(() -> {}, later).thenCompose(due -> offsetsOnly(target));
     }
 

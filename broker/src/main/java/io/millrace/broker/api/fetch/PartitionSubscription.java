@@ -1,5 +1,6 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.partition.dispatch.Tenant;
 import akka.NotUsed;
 import akka.japi.Pair;
 import akka.stream.javadsl.Source;
@@ -291,6 +292,6 @@ final class PartitionSubscription {
             return CompletableFuture.completedFuture(next);
         }
         return CompletableFuture.supplyAsync(
-                () -> next, CompletableFuture.delayedExecutor(RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS, executor));
+                () -> next, CompletableFuture.delayedExecutor(RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS, Tenant.current().on(executor)));
     }
 }

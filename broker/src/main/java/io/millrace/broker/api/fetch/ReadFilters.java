@@ -1,5 +1,10 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.broker.capacity.CapacityUsage;
+import io.millrace.broker.capacity.WorkBacklog;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.dispatch.FairExecutor;
+import java.util.concurrent.Executor;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.filter.FilterScan;
@@ -8,35 +13,34 @@ import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 
 /**
- * The filtering of fetches and subscriptions. It has its own threads, for half of the CPU cores, so that expensive
- * filters cannot occupy the threads of other requests. The threads end when they are idle. Thread-safe.
+ * The filtering of fetches and subscriptions. It has its own threads, so that expensive filters do not delay the
+ * other requests of the same tenant. The threads end when they are idle. Thread-safe.
  */
 final class ReadFilters {
-    private static final int THREADS = Math.max(1, Runtime.getRuntime().availableProcessors() / 2);
+    private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors());
     private static final int WAITING_MAX = 4_096;
 
     private final LongAdder failures = new LongAdder();
-    private final ThreadPoolExecutor executor =
-            new ThreadPoolExecutor(THREADS, THREADS, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(WAITING_MAX));
-
-    ReadFilters() {
-        executor.allowCoreThreadTimeOut(true);
-        executor.setThreadFactory(task -> {
-            Thread thread = new Thread(task, "millrace-filter");
-            thread.setDaemon(true);
-            return thread;
-        });
-        executor.setRejectedExecutionHandler((task, pool) -> {
-            throw new ApiError.Overloaded(WAITING_MAX + " reads are waiting for their filters", 0).asException();
-        });
+private final WorkBacklog waiting = new WorkBacklog("filtered_reads", WAITING_MAX);
+private final Executor threads = new FairExecutor("filter", THREADS);
+private final Executor executor = task -> {
+    Tenant tenant = Tenant.current();
+    if (!waiting.tryAdd(tenant, 1)) {
+        throw new ApiError.Overloaded("too many reads are waiting for their filters", 0).asException();
     }
+    threads.execute(() -> {
+        waiting.remove(tenant, 1);
+        task.run();
+    });
+};
+
+CapacityUsage usage() {
+return waiting.usage();
+}
 
     long failures() {
         return failures.sum();

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.metadata;
 
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.routing.PartitionKey;
@@ -61,7 +62,7 @@ public final class MetadataApi {
     private final TopicLookup topics;
     private final LeaderHints leaders;
     private final IntPredicate alive;
-    private final Executor nextCheck;
+    private final Executor executor;
 
     public MetadataApi(
             AccessControl access, TopicLookup topics, LeaderHints leaders, IntPredicate alive, Executor executor) {
@@ -70,7 +71,7 @@ public final class MetadataApi {
         this.topics = topics;
         this.leaders = leaders;
         this.alive = alive.and(leaders.suspected().negate());
-        this.nextCheck = CompletableFuture.delayedExecutor(ELECTION_CHECK_MILLIS, TimeUnit.MILLISECONDS, executor);
+        this.executor = executor;
     }
 
     /**
@@ -143,7 +144,8 @@ public final class MetadataApi {
                 || elected.getAsBoolean()) {
             return CompletableFuture.completedFuture(null);
         }
-        return CompletableFuture.runAsync(() -> {}, nextCheck)
+        Executor nextCheck = CompletableFuture.delayedExecutor(ELECTION_CHECK_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(executor));
+return CompletableFuture.runAsync(() -> {}, nextCheck)
                 .thenCompose(due -> awaitElection(elected, deadlineNanos));
     }
 

@@ -1,5 +1,7 @@
 package io.millrace.broker.api.request;
 
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.Session;
 import io.millrace.protocol.security.Principal;
 import java.util.OptionalLong;
@@ -26,7 +28,15 @@ public record RequestContext(Session session, ConnectionId connection, OptionalL
         return session.principal();
     }
 
-    public RequestContext withTimeoutMillis(long millis) {
+/** Returns who pays for the caller's work: its principal, its address until it has one, or its connection without security. */
+public Tenant tenant(Authenticator authenticator) {
+    if (!authenticator.isEnabled()) {
+        return new Tenant(connection.key());
+    }
+    return new Tenant(principal().equals(Principal.ANONYMOUS) ? connection.remoteAddress().getHostString() : principal().toString());
+}
+
+public RequestContext withTimeoutMillis(long millis) {
         return new RequestContext(session, connection, OptionalLong.of(millis));
     }
 }

@@ -1,5 +1,7 @@
 package io.millrace.broker.cluster.controller;
 
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -308,7 +310,8 @@ public final class ControllerClient {
                 .whenComplete((reply, thrown) -> timeoutTask.cancel())
                 .thenCompose(reply -> reply instanceof ControllerReply.Committed done
                         ? whenAppliedLocally(done, call.deadlineNanos)
-                        : CompletableFuture.completedStage(reply));
+                        : CompletableFuture.completedStage(reply))
+.whenCompleteAsync((reply, thrown) -> {}, Tenant.current().on(ClientDispatchers.requests(system)));
     }
 
     /**

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.runtime;
 
+import akka.actor.typed.DispatcherSelector;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -89,7 +91,7 @@ public final class CoordinatorManager extends AbstractBehavior<CoordinatorManage
                 partition,
                 settings,
                 () -> self.tell(new Ready(observed, context.getSelf()))));
-        coordinators.put(observed.replica(), getContext().spawnAnonymous(coordinator));
+        coordinators.put(observed.replica(), getContext().spawnAnonymous(coordinator, DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)));
     }
 
     private Behavior<Command> onReady(Ready message) {

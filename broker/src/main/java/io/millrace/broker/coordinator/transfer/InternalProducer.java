@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.transfer;
 
+import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.coordinator.transfer.model.WriteResult;
 import io.millrace.broker.routing.PartitionGateway;
@@ -58,6 +59,11 @@ public final class InternalProducer {
         this.batchBytesMax = Math.max(requestBytesMax, WriteId.BATCH_BYTES_MAX) + EXTRA_BYTES;
         this.wallMillis = wallMillis;
     }
+
+/** Returns the bytes in progress. */
+public CapacityUsage usage() {
+return pool.usage();
+}
 
     /** Returns the bytes that a message counts towards {@link WriteId#BATCH_BYTES_MAX}. */
     public static int sizeOf(StoredRecord message) {

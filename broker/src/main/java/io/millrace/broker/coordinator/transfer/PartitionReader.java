@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.transfer;
 
+import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.coordinator.transfer.model.ReadResult;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -47,6 +48,11 @@ public final class PartitionReader {
         this.topics = new TopicResolver(metadata);
         this.gateway = gateway;
     }
+
+/** Returns the bytes in progress. */
+public CapacityUsage usage() {
+return pool.usage();
+}
 
     /**
      * Reads from an offset, or from the log start offset if that is higher.

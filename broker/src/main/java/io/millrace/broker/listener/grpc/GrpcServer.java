@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
@@ -40,15 +41,10 @@ import io.millrace.protocol.v1.TransactionService;
 import io.millrace.protocol.v1.TransactionServicePowerApiHandlerFactory;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
-import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
 /** All gRPC services of a broker, as a protocol of the client port. Thread-safe. */
@@ -70,7 +66,6 @@ public final class GrpcServer implements ClientProtocol {
     /** The heap per open call. An idle stream needs about 18 KiB, so all calls use under a third of the heap. */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;
 
-    private static final long INFLATE_THREAD_IDLE_SECONDS = 10;
 
     private final CallMemoryRegistry accounts;
     private final ClusterIdFilter clusterIdFilter;
@@ -176,23 +171,9 @@ public final class GrpcServer implements ClientProtocol {
                 thrown -> GrpcErrors.trailersOf(thrown, apis.errors()),
                 () -> apis.responseMemory().bytes()
                         > live.get().clientListener().responseBytesMax() / 2,
-                system.executionContext(),
-                newInflateExecutor(),
-                SystemMaterializer.get(system).materializer());
+                ClientDispatchers.requests(system), SystemMaterializer.get(system).materializer());
     }
 
-    /** The thread ends when it is idle, so the executor needs no shutdown. Each call queues at most one task. */
-    private static Executor newInflateExecutor() {
-        ThreadPoolExecutor executor = new ThreadPoolExecutor(
-                1,
-                1,
-                INFLATE_THREAD_IDLE_SECONDS,
-                TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(),
-                new DefaultThreadFactory("grpc-inflate", true));
-        executor.allowCoreThreadTimeOut(true);
-        return executor;
-    }
 
     private List<GrpcMethod> methodsOf(
             ServiceDescription service, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {

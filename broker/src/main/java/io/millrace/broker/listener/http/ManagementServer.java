@@ -1,5 +1,7 @@
 package io.millrace.broker.listener.http;
 
+import java.util.concurrent.Executor;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.NotUsed;
 import akka.actor.typed.ActorSystem;
 import akka.http.javadsl.Http;
@@ -242,7 +244,7 @@ public final class ManagementServer {
         if (loggedIn.isPresent()) {
             return CompletableFuture.completedFuture(loggedIn.get());
         }
-        // Leave the authenticator's threads, because a route may take long.
+        
         return authenticator
                 .authenticate(
                         request.getHeader("Authorization")
@@ -250,7 +252,7 @@ public final class ManagementServer {
                                 .orElse(""),
                         request.getAttribute(AttributeKeys.sslSession).map(SslSessionInfo::getSession),
                         connectionOf(request).remoteAddress())
-                .thenApplyAsync(session -> session, system.executionContext());
+                ;
     }
 
     /** Returns the error for a request whose body is not read. The connection cannot be reused after such a body. */
@@ -262,11 +264,11 @@ public final class ManagementServer {
     }
 
     private CompletionStage<HttpResponse> receiveAndRoute(HttpRequest request) {
-        return receiveBody(request)
-                .handle((body, thrown) -> thrown == null
+        Executor executor = PROBES.contains(request.getUri().path()) ? Runnable::run : callerOf(request).tenant(authenticator).on(ClientDispatchers.requests(system));
+return receiveBody(request).handleAsync((body, thrown) -> thrown == null
                         ? route(request.withEntity(
                                 HttpEntities.create(request.entity().getContentType(), body)))
-                        : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))))
+                        : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))), executor)
                 .thenCompose(response -> response)
                 .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown)));
     }

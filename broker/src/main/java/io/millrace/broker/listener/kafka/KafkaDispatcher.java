@@ -97,7 +97,7 @@ final class KafkaDispatcher {
         }
     }
 
-    /** Cancels the reads. The produce requests that have arrived are still handled, as in Kafka. */
+    /** Cancels the reads and drops the queued requests. A producer with acks=0 does not wait, so its writes continue. */
     void onDisconnected() {
         disconnected = true;
         resources.closeReads();
@@ -169,7 +169,10 @@ final class KafkaDispatcher {
             return () -> send(slot, rejection, () -> {});
         }
         AbstractRequest body = AbstractRequest.parseRequest(key, version, reader).request;
-        // The API accounts for the records of a produce request.
+        if (disconnected && body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
+return () -> send(slot, null, () -> {});
+}
+// The API accounts for the records of a produce request.
         long heapBytes = reader.parsedBytes() + (key == ApiKeys.PRODUCE ? 0 : frame.remaining());
         return () -> start(api, header, body, heapBytes, slot);
     }

@@ -19,7 +19,6 @@ import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 
 /** The Kafka protocol on the client port. Thread-safe. */
 public final class KafkaProtocol implements ClientProtocol {
@@ -32,16 +31,15 @@ public final class KafkaProtocol implements ClientProtocol {
     private final KafkaService service;
     private final OpenConnections connections = new OpenConnections();
 
-    /** Creates the protocol. The executor parses the requests and runs their handlers. */
-    public KafkaProtocol(Apis apis, LiveSettings live, Executor executor, ClientPortMeters meters) {
+    /** Creates the protocol. The queues' executor parses the requests and runs their handlers. */
+    public KafkaProtocol(Apis apis, LiveSettings live, FrameQueue.Shared queues, ClientPortMeters meters) {
         this(new KafkaService(
                 handlers(apis, live),
                 apis.authenticator(),
                 apis.errors(),
                 new ConnectionResources.Factory(apis.produce()::open, apis.fetch()::open, apis.responseMemory()),
                 key -> meters.kafkaApi(key.name),
-                new FrameQueue.Shared(
-                        executor, live.get().clientListener().limits().receiveBytesMax()),
+                queues,
                 live.get().clientListener().inFlightRequestsMax(),
                 live.get().clientListener().connectionBytesMax() / CONNECTION_BYTES_DIVISOR,
                 live.get().requestBytesMax()));

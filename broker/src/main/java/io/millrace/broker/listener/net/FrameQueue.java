@@ -1,5 +1,7 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.broker.capacity.WorkBacklog;
+import io.millrace.partition.dispatch.Tenant;
 import java.nio.ByteBuffer;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -16,24 +18,21 @@ public final class FrameQueue {
     /** The size at which the connection stops reading until the dispatcher has caught up. */
     public static final int BYTES_FULL = 4 << 20;
 
-    /** An estimate of the heap that an empty request occupies. */
+    /** A busy connection gives up its thread after this time. */
+private static final long TIME_SLICE_NANOS = 1_000_000;
+
+/** An estimate of the heap that an empty request occupies. */
     private static final int REQUEST_OVERHEAD_BYTES = 128;
 
-    /**
-     * What the queues of all connections share.
-     *
-     * @param bytes the size of all queued requests
-     */
-    public record Shared(Executor executor, long bytesMax, AtomicLong bytes) {
-        public Shared(Executor executor, long bytesMax) {
-            this(executor, bytesMax, new AtomicLong());
-        }
-    }
+/** What the queues of all connections share. The backlog counts bytes. */
+public record Shared(Executor executor, WorkBacklog backlog) {}
+
+private record Entry(Tenant tenant, ByteBuffer request, long size) {}
 
     private final Shared shared;
     private final Consumer<ByteBuffer> handler;
     private final Runnable onSpaceAvailable;
-    private final Queue<ByteBuffer> requests = new ConcurrentLinkedQueue<>();
+    private final Queue<Entry> requests = new ConcurrentLinkedQueue<>();
     private final AtomicLong bytes = new AtomicLong();
     /** The number of requests that are queued or being handled. A dispatcher task runs while it is positive. */
     private final AtomicInteger count = new AtomicInteger();
@@ -50,39 +49,44 @@ public final class FrameQueue {
         this.onSpaceAvailable = onSpaceAvailable;
     }
 
-    /** Adds a request, unless the queues of all connections have reached their limit. */
-    public boolean offer(ByteBuffer request) {
-        long size = sizeOf(request);
-        if (shared.bytes().getAndAdd(size) >= shared.bytesMax()) {
-            shared.bytes().addAndGet(-size);
-            return false;
-        }
-        bytes.addAndGet(size);
-        requests.add(request);
-        if (count.getAndIncrement() == 0) {
-            shared.executor().execute(this::dispatch);
-        }
-        return true;
+/** Adds a request, unless the tenant has used up its share of the backlog. */
+public boolean offer(Tenant tenant, ByteBuffer request) {
+    long size = (long) request.remaining() + REQUEST_OVERHEAD_BYTES;
+    if (!shared.backlog().tryAdd(tenant, size)) {
+        return false;
     }
+    bytes.addAndGet(size);
+    requests.add(new Entry(tenant, request, size));
+    if (count.getAndIncrement() == 0) {
+        schedule();
+    }
+    return true;
+}
 
     public boolean isFull() {
         return bytes.get() >= BYTES_FULL;
     }
 
-    private void dispatch() {
-        do {
-            ByteBuffer request = requests.remove();
-            long size = sizeOf(request);
-            handler.accept(request);
-            shared.bytes().addAndGet(-size);
-            long before = bytes.getAndAdd(-size);
-            if (before >= BYTES_FULL && before - size < BYTES_FULL) {
-                onSpaceAvailable.run();
-            }
-        } while (count.decrementAndGet() > 0);
-    }
+private void schedule() {
+    requests.element().tenant().on(shared.executor()).execute(this::dispatch);
+}
 
-    private static long sizeOf(ByteBuffer request) {
-        return (long) request.remaining() + REQUEST_OVERHEAD_BYTES;
-    }
+private void dispatch() {
+    long startNanos = System.nanoTime();
+    Tenant tenant = Tenant.current();
+    do {
+        Entry next = requests.remove();
+        handler.accept(next.request());
+        shared.backlog().remove(next.tenant(), next.size());
+        long before = bytes.getAndAdd(-next.size());
+        if (before >= BYTES_FULL && before - next.size() < BYTES_FULL) {
+            onSpaceAvailable.run();
+        }
+        if (count.decrementAndGet() == 0) {
+            return;
+        }
+    } while (System.nanoTime() - startNanos < TIME_SLICE_NANOS && requests.element().tenant().equals(tenant));
+    schedule();
+}
+
 }

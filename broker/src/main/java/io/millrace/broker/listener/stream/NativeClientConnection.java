@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.stream;
 
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.api.request.ClusterIdCheck;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.ErrorDescriptions;
@@ -64,6 +65,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     private @Nullable Handshake handshake;
 
     private Session caller = Session.ANONYMOUS;
+private Tenant tenant = Tenant.BROKER;
     private @Nullable Future<?> expiryChecks;
 
     /** The error for all further requests, once the broker is stopping or the caller's session has expired. */
@@ -83,7 +85,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.service = service;
         this.authenticator = new ConnectionAuthenticator(service.authenticator(), connection, channel.eventLoop());
         this.inFlightMax = inFlightMax;
-        this.queuedBytesMax = queues.bytesMax();
+        this.queuedBytesMax = queues.backlog().limit();
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
         this.requests =
@@ -147,7 +149,9 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         @Override
         public void onAuthenticated(Session authenticated) {
             try {
-                session = method.apply(RequestContext.of(authenticated, new ConnectionId(connection.remoteAddress())));
+                RequestContext context = RequestContext.of(authenticated, new ConnectionId(connection.remoteAddress()));
+tenant = context.tenant(service.authenticator());
+session = method.apply(context);
             } catch (RuntimeException e) {
                 rejectHandshake(e);
                 return;
@@ -221,7 +225,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
             reject(current, oversized.prefix(), error);
         } else if (stopReason != null) {
             reject(current, (ByteBuffer) frame, stopReason);
-        } else if (!requests.offer((ByteBuffer) frame)) {
+        } else if (!requests.offer(tenant, (ByteBuffer) frame)) {
             ApiError error = new ApiError.Overloaded("too many bytes are waiting for validation", queuedBytesMax);
             reject(current, (ByteBuffer) frame, error);
         }

@@ -12,7 +12,6 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 
 /** The native protocol on the client port. {@code native.proto} specifies it. Thread-safe. */
 public final class NativeProtocol implements ClientProtocol {
@@ -21,12 +20,11 @@ public final class NativeProtocol implements ClientProtocol {
     private final int inFlightMax;
     private final OpenConnections connections = new OpenConnections();
 
-    /** Creates the protocol. The executor parses, validates and routes the requests. */
-    public NativeProtocol(Apis apis, BrokerSettings settings, Executor executor) {
+    /** Creates the protocol. The queues' executor parses, validates and routes the requests. */
+    public NativeProtocol(Apis apis, BrokerSettings settings, FrameQueue.Shared queues) {
         this(
                 new NativeApiHandler(apis, settings.requestBytesMax()),
-                new FrameQueue.Shared(
-                        executor, settings.clientListener().limits().receiveBytesMax()),
+                queues,
                 settings.clientListener().inFlightRequestsMax());
     }
 

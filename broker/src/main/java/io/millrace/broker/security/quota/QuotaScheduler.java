@@ -1,5 +1,6 @@
 package io.millrace.broker.security.quota;
 
+import io.millrace.partition.dispatch.Tenant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -12,7 +13,7 @@ public interface QuotaScheduler {
     /** Runs a task after a delay, and never within this call. */
     void schedule(long delayNanos, Runnable task);
 
-    /** Returns a scheduler on the system clock, whose tasks run on the executor. */
+    /** Returns a scheduler on the system clock, whose tasks run on the executor as the current tenant. */
     static QuotaScheduler system(Executor executor) {
         return new QuotaScheduler() {
             @Override
@@ -22,7 +23,7 @@ public interface QuotaScheduler {
 
             @Override
             public void schedule(long delayNanos, Runnable task) {
-                CompletableFuture.delayedExecutor(delayNanos, TimeUnit.NANOSECONDS, executor)
+                CompletableFuture.delayedExecutor(delayNanos, TimeUnit.NANOSECONDS, Tenant.current().on(executor))
                         .execute(task);
             }
         };

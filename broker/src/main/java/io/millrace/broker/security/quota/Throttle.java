@@ -1,5 +1,6 @@
 package io.millrace.broker.security.quota;
 
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.protocol.security.Principal;
@@ -188,9 +189,9 @@ public final class Throttle {
         long untilCheckNanos = checkedNanos + CHECK_INTERVAL_NANOS - scheduler.nanoTime();
         long id = ++timerId;
         timerIsImmediate = waitNanos == 0 || untilCheckNanos <= 0;
-        scheduler.schedule(
+        new Tenant(principal.toString()).run(() -> scheduler.schedule(
                 timerIsImmediate ? 0 : Math.max(TIMER_NANOS_MIN, Math.min(waitNanos, untilCheckNanos)),
-                () -> onTimer(id));
+                () -> onTimer(id)));
     }
 
     private void onTimer(long id) {

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka;
 
+import io.millrace.broker.capacity.WorkBacklog;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.ExceptionMapper;
@@ -43,7 +44,7 @@ final class EmbeddedKafkaServer {
     final ClientConnectionRegistry registry = new ClientConnectionRegistry(
             new PortLimits(1_000, 1_000, IDLE_TIMEOUT, RECEIVE_TIMEOUT, MEMORY_BYTES), Long.MAX_VALUE);
     private final Queue<Runnable> dispatcher = new ArrayDeque<>();
-    final FrameQueue.Shared queues = new FrameQueue.Shared(dispatcher::add, MEMORY_BYTES);
+    final FrameQueue.Shared queues = new FrameQueue.Shared(dispatcher::add, new WorkBacklog("test", 2L * MEMORY_BYTES));
     final KafkaProtocol protocol;
     final List<Call> calls = new ArrayList<>();
     int unwrittenResponses;

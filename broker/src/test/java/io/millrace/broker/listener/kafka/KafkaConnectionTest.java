@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka;
 
+import io.millrace.partition.dispatch.Tenant;
 import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.IDLE_TIMEOUT;
 import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.IN_FLIGHT_MAX;
 import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.MEMORY_BYTES;
@@ -64,7 +65,7 @@ class KafkaConnectionTest {
         server.calls.forEach(EmbeddedKafkaServer.Call::succeed);
         server.run(client);
         assertThat(server.unwrittenResponses).isZero();
-        assertThat(server.queues.bytes()).hasValue(0);
+        assertThat(server.queues.backlog().usage().used()).isZero();
         assertThat(server.registry.receiveMemory().bytes()).isZero();
         client.finishAndReleaseAll();
     }
@@ -238,6 +239,16 @@ class KafkaConnectionTest {
     }
 
     @Test
+void queuedProduceThatNeedsAResponseIsDroppedAfterADisconnect() {
+    send(encode(produce(-1, 1), 9, 1));
+    client.send(encode(produce(-1, 1), 9, 2));
+    var unused = client.close();
+    server.run(client);
+
+    assertThat(server.calls).hasSize(1);
+}
+
+@Test
     void unknownOutcomeIsRetriableAndHasNoOffset() {
         send(encode(produce(-1, 1), 9, 1));
         fail(0, new ApiError.OutcomeUnknown("t", OptionalInt.of(0), "the leader changed"));
@@ -336,11 +347,11 @@ class KafkaConnectionTest {
 
     @Test
     void requestWaitsWhileTheSharedQueueIsFull() {
-        server.queues.bytes().addAndGet(MEMORY_BYTES);
+        server.queues.backlog().tryAdd(Tenant.BROKER, 2L * MEMORY_BYTES);
         send(encode(produce(1, 1), 9, 1));
         assertThat(server.calls).isEmpty();
 
-        server.queues.bytes().addAndGet(-MEMORY_BYTES);
+        server.queues.backlog().remove(Tenant.BROKER, 2L * MEMORY_BYTES);
         client.elapse(Duration.ofSeconds(1));
         server.run(client);
         assertThat(server.calls).hasSize(1);

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.stream;
 
+import io.millrace.broker.capacity.WorkBacklog;
 import com.google.protobuf.MessageLite;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.request.ErrorDescriptions;
@@ -36,7 +37,7 @@ final class EmbeddedNativeServer implements NativeService {
     final ClientConnectionRegistry registry = new ClientConnectionRegistry(
             new PortLimits(1_000, 1_000, IDLE_TIMEOUT, RECEIVE_TIMEOUT, MEMORY_BYTES), Long.MAX_VALUE);
     private final Queue<Runnable> dispatcher = new ArrayDeque<>();
-    final FrameQueue.Shared queues = new FrameQueue.Shared(dispatcher::add, MEMORY_BYTES);
+    final FrameQueue.Shared queues = new FrameQueue.Shared(dispatcher::add, new WorkBacklog("test", 2L * MEMORY_BYTES));
     final NativeProtocol protocol = new NativeProtocol(this, queues, IN_FLIGHT_MAX);
 
     /** The correlation ids of the requests that reached the API, in order. */

@@ -52,7 +52,7 @@ class NativeClientConnectionTest {
         clients.forEach(EmbeddedClient::finishAndReleaseAll);
         assertThat(server.openSessions).isZero();
         assertThat(server.unreleasedResponses).isZero();
-        assertThat(server.queues.bytes()).hasValue(0);
+        assertThat(server.queues.backlog().usage().used()).isZero();
         assertThat(receiveBytes()).isZero();
     }
 

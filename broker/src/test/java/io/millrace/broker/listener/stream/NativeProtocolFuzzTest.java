@@ -51,7 +51,7 @@ class NativeProtocolFuzzTest {
                 .isEqualTo(handshakeRejected ? 0 : 1);
         assertThat(server.openSessions).isZero();
         assertThat(server.unreleasedResponses).isZero();
-        assertThat(server.queues.bytes()).hasValue(0);
+        assertThat(server.queues.backlog().usage().used()).isZero();
         assertThat(server.registry.receiveMemory().bytes()).isZero();
         client.finishAndReleaseAll();
     }

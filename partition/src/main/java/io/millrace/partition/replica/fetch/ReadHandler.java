@@ -1,5 +1,9 @@
 package io.millrace.partition.replica.fetch;
 
+import io.millrace.partition.dispatch.Tenant;
+import java.util.concurrent.Executor;
+import akka.actor.typed.DispatcherSelector;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.metrics.LoadMeter;
@@ -107,7 +111,12 @@ public final class ReadHandler {
     /** A linearizable read waits between one and two of these intervals for a lagging replica. */
     private static final Duration LINEARIZABLE_READ_TIMEOUT = Duration.ofSeconds(1);
 
-    private final ActorContext<ReplicaMessage> actor;
+    /** A search continues after its client has left, so the limits on pending requests do not bound them. */
+private static final int SEARCHES_MAX = 256;
+
+private final ActorContext<ReplicaMessage> actor;
+
+private int searches;
     private final TimerScheduler<ReplicaMessage> timers;
     private final ReplicaId id;
     private final PartitionSettings settings;
@@ -284,10 +293,9 @@ public final class ReadHandler {
             respond(get, offsets(get, replica.offsets().highWatermark(), replica.lastStableOffset(), Optional.empty()));
         } else if (isNotStored(replica.logStartOffset())) {
             reject(get);
-        } else {
-            long highWatermark = replica.offsets().highWatermark();
-            long stable = replica.lastStableOffset();
-            long end = get.mode().endOffset(highWatermark, stable);
+        } else if (searches >= SEARCHES_MAX) {
+respond(get, new PartitionReply.Overloaded(get.requestId(), 0));
+} else { searches++; long highWatermark = replica.offsets().highWatermark(); long stable = replica.lastStableOffset(); long end = get.mode().endOffset(highWatermark, stable);
             long compactedEnd = replica.log().compactedEndOffset();
             actor.pipeToSelf(
                     new TimestampSearch(
@@ -295,7 +303,7 @@ public final class ReadHandler {
                                     get.timestampMillis().getAsLong(),
                                     replica.logStartOffset(),
                                     replica.offsets().commitIndex(),
-                                    actor.getExecutionContext())
+                                    searchExecutor())
                             .start(highWatermark),
                     (found, failure) -> new TimestampFound(
                             get,
@@ -307,8 +315,13 @@ public final class ReadHandler {
         }
     }
 
-    private void onTimestampFound(TimestampFound search) {
-        GetOffsets get = search.get();
+    private Executor searchExecutor() {
+return new Tenant(id.topic()).on(actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ClientDispatchers.SEARCHES)));
+}
+
+private void onTimestampFound(TimestampFound search) {
+        searches--;
+GetOffsets get = search.get();
         if (search.compactedEnd() != replica.log().compactedEndOffset()) {
             serve(get); // records moved to the compacted log during the search
         } else if (search.failure() != null) {

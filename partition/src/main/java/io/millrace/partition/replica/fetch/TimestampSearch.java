@@ -16,7 +16,7 @@ import java.util.concurrent.Executor;
  * of the compacted log changes meanwhile.
  *
  * @param toIndex the last entry to search
- * @param executor decodes the batches
+ * @param executor reads and decodes the batches
  */
 record TimestampSearch(ReplicaLog log, long timestampMillis, long logStartOffset, long toIndex, Executor executor) {
     private static final int READ_BYTES = 256 << 10;
@@ -28,12 +28,12 @@ record TimestampSearch(ReplicaLog log, long timestampMillis, long logStartOffset
         long compactedEnd = log.compactedEndOffset();
         if (logStartOffset < compactedEnd) {
             TimestampSearch inEntries = new TimestampSearch(log, timestampMillis, compactedEnd, toIndex, executor);
-            return log.findCompactedTimestamp(timestampMillis, logStartOffset, highWatermark)
+            return log.findCompactedTimestamp(timestampMillis, logStartOffset, highWatermark, executor)
                     .thenCompose(found -> found.isPresent()
                             ? CompletableFuture.completedFuture(found)
                             : inEntries.start(highWatermark));
         }
-        return log.findTimestamp(timestampMillis, toIndex)
+        return log.findTimestamp(timestampMillis, toIndex, executor)
                 .thenCompose(found -> found.isPresent() && found.get().offset() < logStartOffset
                         ? scan(log.readFromOffset(logStartOffset, toIndex, READ_BYTES))
                         : CompletableFuture.completedFuture(found));

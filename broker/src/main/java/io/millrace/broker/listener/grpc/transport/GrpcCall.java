@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.grpc.transport;
 
+import io.millrace.partition.dispatch.Tenant;
 import akka.NotUsed;
 import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpRequest;
@@ -25,8 +26,6 @@ import io.netty.handler.codec.http2.Http2Headers;
 import io.netty.handler.codec.http2.Http2Stream;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -120,7 +119,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
             receiveStartNanos = connection.nowNanos();
             streamsRequests = method.streamsRequests();
             if (streamsRequests) {
-                invokeWhenAuthenticated(options.handlerExecutor(), method, request, this::streamedEntity);
+                invokeWhenAuthenticated( method, request, this::streamedEntity);
             }
             if (method.requiresAuthentication()) {
                 connection
@@ -163,8 +162,12 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     }
 
     private void invokeWhenAuthenticated(
-            Executor executor, GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
-        pendingInvocation = caller -> executor.execute(() -> invoke(method, caller, request, entity));
+            GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
+        pendingInvocation = authenticated -> {
+RequestContext caller = RequestContext.of(authenticated, new ConnectionId(client.remoteAddress()));
+Tenant tenant = caller.tenant(options.authenticator());
+tenant.on(options.handlerExecutor()).execute(() -> invoke(method, caller, request, entity));
+};
         if (session != null) {
             proceedAs(session);
         }
@@ -239,9 +242,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         } else if (requests.isEmpty()) {
             fail(new ApiError.InvalidRequest("message", "the method takes one message, but the call has none"));
         } else {
-            // After decompression, the handler runs on the same thread, so that inflated messages are never queued.
-            Executor executor = requests.isNextCompressed() ? options.inflateExecutor() : options.handlerExecutor();
-            invokeWhenAuthenticated(executor, state.method(), state.request(), this::strictEntity);
+            invokeWhenAuthenticated( state.method(), state.request(), this::strictEntity);
         }
     }
 
@@ -300,15 +301,15 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         response.reject(HttpResponseStatus.OK, Status.UNIMPLEMENTED.withDescription(description));
     }
 
-    private void invoke(GrpcMethod method, Session caller, HttpRequest request, Supplier<RequestEntity> entity) {
+    private void invoke(GrpcMethod method, RequestContext caller, HttpRequest request, Supplier<RequestEntity> entity) {
         if (ended.isDone()) {
             return;
         }
         try {
-            RequestContext context = RequestContext.of(caller, new ConnectionId(client.remoteAddress()));
+            Tenant tenant = Tenant.current();
             var unused = method.handler()
-                    .handle(request.withEntity(entity.get()), context, account, ended)
-                    .thenAccept(result -> response.send(result, method.reservesResponseMemory()))
+                    .handle(request.withEntity(entity.get()), caller, account, ended)
+                    .thenAccept(result -> response.send(result, method.reservesResponseMemory(), tenant))
                     .exceptionally(this::failFromAnyThread);
         } catch (Exception e) {
             failFromAnyThread(e);
@@ -325,19 +326,17 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     }
 
     private RequestEntity streamedEntity() {
-        Source<ByteString, NotUsed> messages = Source.unfoldAsync(NotUsed.getInstance(), state -> nextMessage()
-                .thenApply(next -> next.map(message -> Pair.create(state, message))));
+        // The stream decompresses each message on its own thread, so that inflated messages are never queued.
+Source<ByteString, NotUsed> messages = Source.unfoldAsync(NotUsed.getInstance(), state -> requests.whenReady().thenApply(ready -> Optional.of(Pair.create(state, state))))
+.map(ready -> nextMessage()).takeWhile(Optional::isPresent).map(Optional::get);
         return HttpEntities.createChunked(GrpcHeaders.AKKA_CONTENT_TYPE, messages);
     }
 
-    private CompletionStage<Optional<ByteString>> nextMessage() {
-        return requests.whenReady().thenCompose(ready -> {
-            CompletableFuture<Optional<ByteString>> next = requests.isNextCompressed()
-                    ? CompletableFuture.supplyAsync(this::takeMessage, options.inflateExecutor())
-                    : CompletableFuture.completedFuture(takeMessage());
-            return next.whenComplete((message, thrown) -> scheduleWindowUpdate());
-        });
-    }
+private Optional<ByteString> nextMessage() {
+Optional<ByteString> message = takeMessage();
+scheduleWindowUpdate();
+return message;
+}
 
     private Optional<ByteString> takeMessage() {
         return requests.take().map(message -> {

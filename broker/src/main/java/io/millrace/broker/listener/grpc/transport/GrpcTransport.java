@@ -39,9 +39,7 @@ public final class GrpcTransport implements ClientProtocol {
      * @param callsMax the limit on the open calls of all connections
      * @param errors converts the exception that ends a call to its status
      * @param responseMemoryScarce whether a client that does not read should lose its call early
-     * @param handlerExecutor runs the handlers
-     * @param inflateExecutor decompresses messages. A few bytes can cause much work there, so it should not share its
-     *     threads.
+     * @param handlerExecutor decompresses messages and runs the handlers
      */
     public record Options(
             int messageBytesMax,
@@ -50,7 +48,7 @@ public final class GrpcTransport implements ClientProtocol {
             Function<Throwable, Trailers> errors,
             BooleanSupplier responseMemoryScarce,
             Executor handlerExecutor,
-            Executor inflateExecutor,
+            
             Materializer materializer) {}
 
     /** A method, and the part of its requests that never changes. */

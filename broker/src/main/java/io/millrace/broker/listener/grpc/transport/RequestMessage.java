@@ -28,9 +28,6 @@ final class RequestMessage {
         return new ApiError.MessageTooLarge("the gRPC message", sizeBytes, limitBytes).asException();
     }
 
-    boolean isCompressed() {
-        return compressed;
-    }
 
     int wireBytes() {
         return HEADER_BYTES + payload.length;

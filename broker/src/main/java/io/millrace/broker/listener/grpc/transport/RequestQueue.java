@@ -79,10 +79,6 @@ final class RequestQueue {
         return messages.isEmpty();
     }
 
-    synchronized boolean isNextCompressed() {
-        RequestMessage next = messages.peek();
-        return next != null && next.isCompressed();
-    }
 
     /** Returns the bytes that could be returned to the flow-control window now. */
     synchronized long returnableBytes() {

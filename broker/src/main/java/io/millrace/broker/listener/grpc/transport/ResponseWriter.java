@@ -1,5 +1,8 @@
 package io.millrace.broker.listener.grpc.transport;
 
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.dispatch.ClientDispatchers;
+import akka.stream.ActorAttributes;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpResponse;
@@ -81,7 +84,7 @@ final class ResponseWriter {
      *
      * @param reserved whether the service accounts for the response's memory
      */
-    void send(HttpResponse response, boolean reserved) {
+    void send(HttpResponse response, boolean reserved, Tenant tenant) {
         Http2Headers headers = GrpcHeaders.headersOf(response);
         if (response.entity() instanceof HttpEntity.Strict strict) {
             Http2Headers trailers = GrpcHeaders.trailersOf(response);
@@ -96,7 +99,9 @@ final class ResponseWriter {
             connection.executeLater(() -> writeHeaders(headers));
             ((HttpEntity.Chunked) response.entity())
                     .getChunks()
-                    .runWith(Sink.fromSubscriber(new ChunkSubscriber(reserved)), options.materializer());
+                    .to(Sink.fromSubscriber(new ChunkSubscriber(reserved)))
+.addAttributes(ActorAttributes.dispatcher(ClientDispatchers.REQUESTS))
+.run(options.materializer().withNamePrefix(tenant.actorNamePrefix()));
         }
     }
 

@@ -20,6 +20,7 @@ final class CallingThreadStreams {
                 akka.actor.default-dispatcher.executor = fork-join-executor
                 akka.coordinated-shutdown.run-by-jvm-shutdown-hook = off
                 akka.stream.materializer.dispatcher = akka.test.calling-thread-dispatcher
+                millrace.request-dispatcher.type = akka.testkit.CallingThreadDispatcherConfigurator
                 """;
         Materializer materializer = Materializer.matFromSystem(ActorSystem.create(
                 "calling-thread", ConfigFactory.parseString(settings).withFallback(ConfigFactory.load())));

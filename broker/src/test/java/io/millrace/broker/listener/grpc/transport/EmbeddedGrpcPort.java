@@ -68,9 +68,10 @@ final class EmbeddedGrpcPort {
             new PortLimits(100, 100, IDLE_TIMEOUT, RECEIVE_TIMEOUT, RECEIVE_BYTES_MAX), Long.MAX_VALUE);
     final List<Invocation> invocations = new ArrayList<>();
     final List<Throwable> unexpectedErrors = new ArrayList<>();
-    final Queue<Runnable> inflations = new ArrayDeque<>();
+    final Queue<Runnable> handlers = new ArrayDeque<>();
     final GrpcTransport transport;
     boolean responseMemoryScarce;
+boolean holdsHandlers;
 
     private int lastPort;
 
@@ -94,8 +95,7 @@ final class EmbeddedGrpcPort {
                         authenticator,
                         this::trailersOf,
                         () -> responseMemoryScarce,
-                        Runnable::run,
-                        inflations::add,
+                        this::execute,
                         materializer));
     }
 
@@ -111,9 +111,16 @@ final class EmbeddedGrpcPort {
         return connections.receiveMemory().bytes();
     }
 
-    void runInflations() {
-        while (!inflations.isEmpty()) {
-            inflations.remove().run();
+    private void execute(Runnable handler) {
+handlers.add(handler);
+if (!holdsHandlers) {
+runHandlers();
+}
+}
+
+void runHandlers() {
+        while (!handlers.isEmpty()) {
+            handlers.remove().run();
         }
     }
 

@@ -43,13 +43,14 @@ class GrpcAuthenticationTest {
 
     @Test
     void rejectedCallIsNeitherDecompressedNorHandled() {
+port.holdsHandlers = true;
         int unary = client.call(as("bad", UNARY).set("grpc-encoding", "gzip"), gzipMessage(new byte[1]));
         int stream = client.call(as("bad", STREAM), SMALL);
         authenticator.reject(WRONG);
 
         assertThat(errorOf(unary)).isEqualTo("NotAuthenticated");
         assertThat(errorOf(stream)).isEqualTo("NotAuthenticated");
-        assertThat(port.inflations).isEmpty();
+        assertThat(port.handlers).isEmpty();
         assertThat(port.invocations).isEmpty();
     }
 

@@ -134,8 +134,9 @@ class GrpcTransportTest {
 
     @Test
     void evictedRequestIsNotHandledEvenIfItsThreadRunsBeforeTheEvictionIsReported() {
+port.holdsHandlers = true;
         ReceiveMemoryPool pool = port.connections.receiveMemory();
-        pool.open(InetAddress.getLoopbackAddress(), port::runInflations).charge(1); // is notified first
+        pool.open(InetAddress.getLoopbackAddress(), port::runHandlers).charge(1); // is notified first
         int call = client.call(headersFor(UNARY).set("grpc-encoding", "gzip"), gzipMessage(new byte[1]));
 
         try (ReceiveMemoryPool.Account large = pool.open(InetAddress.getLoopbackAddress(), () -> {})) {
@@ -207,22 +208,21 @@ class GrpcTransportTest {
         for (int i = 0; i < 100; i++) {
             client.data(call, bomb);
         }
-        assertThat(port.inflations).isEmpty();
+        long queuedBytes = port.receiveBytes();
 
-        List<ByteString> taken = takeAll(port.invocations.get(0));
-        for (int i = 0; i < 3; i++) {
-            assertThat(taken).hasSize(i);
-            assertThat(port.inflations).hasSize(1);
-            port.inflations.remove().run();
-        }
+List<ByteString> taken = new ArrayList<>();
+var unused = port.invocations.get(0).request().getDataBytes().take(3).runWith(Sink.foreach(taken::add), MATERIALIZER);
+
+assertThat(port.receiveBytes()).isBetween(queuedBytes / 100 * 96, queuedBytes / 100 * 97);
         assertThat(taken.get(0).toArray()).isEqualTo(message(new byte[MESSAGE_BYTES_MAX]));
     }
 
     @Test
     void unaryMessageThatInflatesBeyondTheLimitIsRejected() {
+port.holdsHandlers = true;
         int call = client.call(gzipHeaders(UNARY), gzipMessage(new byte[MESSAGE_BYTES_MAX + 1]));
         assertThat(errorOf(call)).as("nothing is inflated on the event loop").isEmpty();
-        port.runInflations();
+        port.runHandlers();
 
         assertThat(errorOf(call)).isEqualTo("MessageTooLarge");
     }

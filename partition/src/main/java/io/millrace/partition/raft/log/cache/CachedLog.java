@@ -227,8 +227,8 @@ public final class CachedLog implements ReplicaLog {
     }
 
     @Override
-    public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex) {
-        return blocking(() -> {
+    public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex, Executor executor) {
+        return blocking(executor, () -> {
             while (true) {
                 long until = Math.min(toIndex, lastIndexInFiles());
                 OptionalLong index = log.indexOfTimestamp(timestampMillis);
@@ -266,8 +266,8 @@ public final class CachedLog implements ReplicaLog {
 
     @Override
     public CompletionStage<Optional<OffsetAndTimestamp>> findCompactedTimestamp(
-            long timestampMillis, long fromOffset, long limitOffset) {
-        return blocking(() -> {
+            long timestampMillis, long fromOffset, long limitOffset, Executor executor) {
+        return blocking(executor, () -> {
             try (CompactedLog file = log.compacted().open()) {
                 return file == null
                         ? Optional.empty()
@@ -381,6 +381,10 @@ public final class CachedLog implements ReplicaLog {
     }
 
     private <T> CompletionStage<T> blocking(Read<T> read) {
+return blocking(blocking, read);
+}
+
+private static <T> CompletionStage<T> blocking(Executor blocking, Read<T> read) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     for (int attempt = 1; ; attempt++) {

@@ -1,5 +1,6 @@
 package io.millrace.partition.raft.log.cache;
 
+import java.util.concurrent.Executor;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.RecentFsyncs;
@@ -48,7 +49,7 @@ public interface ReplicaLog {
      * Finds the first record with this timestamp or a later one in the entries up to {@code toIndex}. The segment
      * indexes limit the work to reading a few kilobytes and decoding one batch.
      */
-    CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex);
+    CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex, Executor executor);
 
     /** Returns the summary of the compacted log (decision 045), or empty if there is none. */
     default Optional<CompactedLogSummary> compacted() {
@@ -67,7 +68,7 @@ public interface ReplicaLog {
 
     /** Finds the first record of the compacted log in a range of offsets with this timestamp or a later one. */
     default CompletionStage<Optional<OffsetAndTimestamp>> findCompactedTimestamp(
-            long timestampMillis, long fromOffset, long limitOffset) {
+            long timestampMillis, long fromOffset, long limitOffset, Executor executor) {
         return CompletableFuture.completedFuture(Optional.empty());
     }
 

@@ -257,11 +257,11 @@ class CachedLogTest {
         log.append(List.of(dataAt(6, 1, 4, 9_000)));
         cached.onTruncated(4);
         cached.onAppended(List.of(noop(4, 2), dataAt(5, 2, 2, 2_000), dataAt(6, 2, 3, 8_000), dataAt(7, 2, 4, 9_500)));
-        assertThat(finish(cached.findTimestamp(1_000, 7))).hasValue(new OffsetAndTimestamp(0, 1_000));
-        assertThat(finish(cached.findTimestamp(1_001, 7))).hasValue(new OffsetAndTimestamp(2, 2_000));
-        assertThat(finish(cached.findTimestamp(8_500, 7))).hasValue(new OffsetAndTimestamp(4, 9_500));
-        assertThat(finish(cached.findTimestamp(8_500, 6))).isEmpty();
-        assertThat(finish(cached.findTimestamp(9_501, 7))).isEmpty();
+        assertThat(finish(cached.findTimestamp(1_000, 7, Runnable::run))).hasValue(new OffsetAndTimestamp(0, 1_000));
+        assertThat(finish(cached.findTimestamp(1_001, 7, Runnable::run))).hasValue(new OffsetAndTimestamp(2, 2_000));
+        assertThat(finish(cached.findTimestamp(8_500, 7, Runnable::run))).hasValue(new OffsetAndTimestamp(4, 9_500));
+        assertThat(finish(cached.findTimestamp(8_500, 6, Runnable::run))).isEmpty();
+        assertThat(finish(cached.findTimestamp(9_501, 7, Runnable::run))).isEmpty();
     }
 
     private static Entry dataAt(long index, long term, long offset, long timestamp) {

@@ -1,0 +1,42 @@
+package io.millrace.broker.capacity;
+
+import io.millrace.partition.dispatch.Tenant;
+/**
+ * The limit on the work that waits for a pool of threads. Each tenant has a fair share, which it may exceed by one task,
+ * so that a task of any size can start. Thread-safe.
+ */
+public final class WorkBacklog {
+    private final Capacity capacity;
+private final long limit;
+
+    /** @param name the metric label */
+    public WorkBacklog(String name, long limit) {
+        this.capacity = new Capacity(name, limit);
+this.limit = limit;
+    }
+
+    /** Counts a task, unless its tenant has used up its share. */
+    public synchronized boolean tryAdd(Tenant tenant, long amount) {
+        boolean allowed = capacity.available(ownerOf(tenant)) > 0;
+        if (allowed) {
+            capacity.add(ownerOf(tenant), amount);
+        }
+        return allowed;
+    }
+
+    public void remove(Tenant tenant, long amount) {
+        capacity.add(ownerOf(tenant), -amount);
+    }
+
+    public long limit() {
+return limit;
+}
+
+public CapacityUsage usage() {
+        return capacity.usage();
+    }
+
+    private static Owner ownerOf(Tenant tenant) {
+        return new Owner(tenant.name(), false);
+    }
+}
