@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,8 +29,8 @@ public record AssignmentSpec(List<Member> members, SortedMap<PartitionKey, Set<S
      */
     public record Member(String id, String name, String rack, Set<Long> topicIds, Set<PartitionKey> current) {
         public Member {
-            topicIds = Set.copyOf(topicIds);
-            current = Set.copyOf(current);
+            topicIds = Collections.unmodifiableSet(new HashSet<>(topicIds));
+            current = Collections.unmodifiableSet(new HashSet<>(current));
         }
 
         public boolean subscribesTo(PartitionKey partition) {

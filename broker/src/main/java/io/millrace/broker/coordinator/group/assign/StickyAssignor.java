@@ -153,6 +153,9 @@ final class StickyAssignor implements Assignor {
             List<AssignmentSpec.Member> mostFirst = new ArrayList<>(spec.members());
             mostFirst.sort(Comparator.comparingInt(assignment::count).reversed());
             for (AssignmentSpec.Member source : mostFirst) {
+                if (assignment.count(source) - assignment.count(mostFirst.get(mostFirst.size() - 1)) < 2) {
+                    return false; // No remaining member has two partitions more than another.
+                }
                 Optional<Move> move = firstOfEachClass(source)
                         .flatMap(partition -> findMove(partition, source).stream())
                         .min(Move.BEST_FIRST);

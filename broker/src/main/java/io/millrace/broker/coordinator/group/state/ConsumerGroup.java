@@ -24,6 +24,9 @@ public final class ConsumerGroup {
     private final SortedMap<String, Member> members = new TreeMap<>();
     private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
 
+    /** A cache, which is not part of the stored state. */
+    final SubscriptionPatterns patterns = new SubscriptionPatterns();
+
     ConsumerGroup(String name) {
         this.name = name;
     }

@@ -2,7 +2,6 @@ package io.millrace.broker.coordinator.group.state;
 
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.error.ApiError;
-import io.millrace.broker.filter.RegularExpressions;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 import java.util.Map;
@@ -256,7 +255,7 @@ final class GroupMembership {
             return Optional.of(new ApiError.InvalidRequest(
                     "assignor", "'" + membership.assignor() + "' is not one of " + assignors.names()));
         }
-        return RegularExpressions.validate(membership.pattern())
+        return SubscriptionPatterns.validate(membership.pattern())
                 .map(problem -> new ApiError.InvalidRequest("pattern", problem));
     }
 

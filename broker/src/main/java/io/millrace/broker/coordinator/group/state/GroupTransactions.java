@@ -5,9 +5,9 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /** The pending offsets and last markers of one group, by producer id, built from its coordinator records. */
 final class GroupTransactions {
@@ -16,6 +16,9 @@ final class GroupTransactions {
     private final String group;
     private final SortedMap<Long, SortedMap<PartitionKey, PendingOffset>> pending = new TreeMap<>();
     private final SortedMap<Long, Long> lastMarkers = new TreeMap<>();
+
+    /** The offsets of {@link #pending} by partition and producer id, so that a commit need not visit every producer. */
+    private final Map<PartitionKey, SortedMap<Long, PendingOffset>> byPartition = new TreeMap<>();
 
     GroupTransactions(String group) {
         this.group = group;
@@ -27,16 +30,29 @@ final class GroupTransactions {
         SortedMap<PartitionKey, PendingOffset> offsets = pending.computeIfAbsent(producerId, id -> new TreeMap<>());
         if (record instanceof PendingOffset added) {
             offsets.put(added.partition(), added);
+            byPartition
+                    .computeIfAbsent(added.partition(), first -> new TreeMap<>())
+                    .put(producerId, added);
         } else if (record instanceof CoordinatorRecord.PendingOffsetTombstone removed) {
-            offsets.remove(removed.partition());
+            remove(offsets, producerId, removed.partition());
         } else if (record instanceof CoordinatorRecord.MarkerRecord marker) {
             lastMarkers.put(producerId, marker.transactionNumber());
-            offsets.values().removeIf(offset -> offset.transactionNumber() <= marker.transactionNumber());
+            pendingOf(producerId).stream()
+                    .filter(offset -> offset.transactionNumber() <= marker.transactionNumber())
+                    .forEach(offset -> remove(offsets, producerId, offset.partition()));
         } else {
             lastMarkers.remove(producerId);
         }
         if (offsets.isEmpty()) {
             pending.remove(producerId);
+        }
+    }
+
+    private void remove(Map<PartitionKey, PendingOffset> ofProducer, long producerId, PartitionKey partition) {
+        ofProducer.remove(partition);
+        Map<Long, PendingOffset> ofPartition = byPartition.get(partition);
+        if (ofPartition != null && ofPartition.remove(producerId) != null && ofPartition.isEmpty()) {
+            byPartition.remove(partition);
         }
     }
 
@@ -77,8 +93,8 @@ final class GroupTransactions {
     }
 
     List<PendingOffset> pendingFor(PartitionKey partition) {
-        return pending.values().stream()
-                .flatMap(offsets -> Stream.ofNullable(offsets.get(partition)))
-                .toList();
+        return List.copyOf(byPartition
+                .getOrDefault(partition, Collections.emptySortedMap())
+                .values());
     }
 }

@@ -12,7 +12,13 @@ import java.util.TreeSet;
  * coordinator restarts all sessions, so a failover can extend a session but never shorten it.
  */
 final class SessionTracker {
-    record Key(String group, String memberId) {}
+    record Key(String group, String memberId) implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            int order = group.compareTo(other.group);
+            return order != 0 ? order : memberId.compareTo(other.memberId);
+        }
+    }
 
     private record Deadline(long atMillis, Key key) {}
 
@@ -30,9 +36,8 @@ final class SessionTracker {
     }
 
     private final Map<Key, Session> sessions = new HashMap<>();
-    private final TreeSet<Deadline> byTime = new TreeSet<>(Comparator.comparingLong(Deadline::atMillis)
-            .thenComparing(due -> due.key().group())
-            .thenComparing(due -> due.key().memberId()));
+    private final TreeSet<Deadline> byTime =
+            new TreeSet<>(Comparator.comparingLong(Deadline::atMillis).thenComparing(Deadline::key));
 
     /** Extends the member's session to at least the given time. */
     void renew(Key key, long untilMillis) {

@@ -1,22 +1,69 @@
 package io.millrace.broker.coordinator.group.state;
 
 import com.google.re2j.Pattern;
-import java.util.LinkedHashMap;
+import io.millrace.broker.coordinator.group.state.TopicsSnapshot.Topic;
+import io.millrace.broker.filter.RegularExpressions;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 
-/** A cache of compiled subscription patterns, which {@code RegularExpressions} has validated. */
+/**
+ * A cache of the topics that the subscription patterns of one group match. A pattern is evaluated once per topic, and
+ * not again for each member and rebalance. The cache holds one bit per topic for each pattern that is in use.
+ */
 final class SubscriptionPatterns {
-    private static final int CACHE_SIZE_MAX = 1_000;
+    /** Enough for a list of names of the maximum length. Matching may visit each instruction for each character. */
+    private static final int INSTRUCTIONS_MAX = 2_000;
 
-    private final Map<String, Pattern> compiled = new LinkedHashMap<>(16, 0.75f, true) {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<String, Pattern> eldest) {
-            return size() > CACHE_SIZE_MAX;
+    /** The positions in {@link #topics} that each pattern matches. */
+    private Map<String, BitSet> matches = Map.of();
+
+    private List<Topic> topics = List.of();
+
+    /** Returns why members may not use the pattern. */
+    static Optional<String> validate(String pattern) {
+        return RegularExpressions.validate(pattern)
+                .or(() -> Optional.of(Pattern.compile(pattern).programSize())
+                        .filter(size -> size > INSTRUCTIONS_MAX)
+                        .map(size -> "compiles to " + size + " instructions; the limit is " + INSTRUCTIONS_MAX
+                                + ". Use fewer repetitions"));
+    }
+
+    /** Evaluates the patterns and topics that are new, and forgets all that are not given. */
+    void update(Set<String> patterns, TopicsSnapshot snapshot) {
+        List<Topic> current = patterns.isEmpty() ? List.of() : snapshot.all();
+        int[] positionsBefore = current.stream()
+                .mapToInt(topic -> Collections.binarySearch(topics, topic, Comparator.comparing(Topic::name)))
+                .toArray();
+        Map<String, BitSet> updated = new HashMap<>();
+        patterns.forEach(pattern -> updated.put(pattern, evaluate(pattern, current, positionsBefore)));
+        matches = updated;
+        topics = current;
+    }
+
+    private BitSet evaluate(String pattern, List<Topic> current, int[] positionsBefore) {
+        BitSet before = matches.get(pattern);
+        BitSet found = new BitSet();
+        Pattern compiled = null;
+        for (int i = 0; i < current.size(); i++) {
+            if (before != null && positionsBefore[i] >= 0) {
+                found.set(i, before.get(positionsBefore[i]));
+            } else {
+                compiled = compiled == null ? Pattern.compile(pattern) : compiled;
+                found.set(i, compiled.matches(current.get(i).name()));
+            }
         }
-    };
+        return found;
+    }
 
-    /** Returns whether the pattern matches the whole name. */
-    boolean matches(String pattern, String name) {
-        return compiled.computeIfAbsent(pattern, Pattern::compile).matches(name);
+    /** Returns the topics whose whole name matches, or none if the last update did not have the pattern. */
+    Stream<Topic> matching(String pattern) {
+        return matches.getOrDefault(pattern, new BitSet()).stream().mapToObj(topics::get);
     }
 }

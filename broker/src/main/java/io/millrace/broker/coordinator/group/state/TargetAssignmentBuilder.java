@@ -12,11 +12,11 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 
 /** The computation of a group's target assignment from its subscriptions and the existing topics. */
 final class TargetAssignmentBuilder {
     private final AssignorRegistry assignors;
-    private final SubscriptionPatterns patterns = new SubscriptionPatterns();
 
     TargetAssignmentBuilder(AssignorRegistry assignors) {
         this.assignors = assignors;
@@ -24,10 +24,16 @@ final class TargetAssignmentBuilder {
 
     /** Returns the target assignment by member id. */
     Map<String, SortedSet<PartitionKey>> of(ConsumerGroup group, TopicsSnapshot topics) {
+        group.patterns.update(
+                group.members().values().stream()
+                        .map(member -> member.settings().pattern())
+                        .filter(pattern -> !pattern.isEmpty())
+                        .collect(Collectors.toSet()),
+                topics);
         List<AssignmentSpec.Member> members = new ArrayList<>();
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         group.members().forEach((id, member) -> {
-            Set<Long> topicIds = resolveSubscription(member.settings(), topics, partitions);
+            Set<Long> topicIds = resolveSubscription(member.settings(), group.patterns, topics, partitions);
             String instance = member.settings().instanceId();
             members.add(new AssignmentSpec.Member(
                     id, instance.isEmpty() ? id : instance, member.settings().rack(), topicIds, member.target()));
@@ -35,24 +41,25 @@ final class TargetAssignmentBuilder {
         return assignors.assign(assignorOf(group), new AssignmentSpec(members, partitions));
     }
 
-    private Set<Long> resolveSubscription(
-            MemberSettings membership, TopicsSnapshot topics, SortedMap<PartitionKey, Set<String>> partitions) {
+    private static Set<Long> resolveSubscription(
+            MemberSettings membership,
+            SubscriptionPatterns patterns,
+            TopicsSnapshot topics,
+            SortedMap<PartitionKey, Set<String>> partitions) {
         Set<Long> ids = new TreeSet<>();
         List<TopicsSnapshot.Topic> subscribed = new ArrayList<>();
-        if (membership.pattern().isEmpty()) {
-            membership.topics().forEach(name -> topics.named(name).ifPresent(subscribed::add));
-        } else {
-            topics.all().stream()
-                    .filter(topic -> membership.topics().contains(topic.name())
-                            || (patterns.matches(membership.pattern(), topic.name())
-                                    && membership
-                                            .subscriber()
-                                            .map(subscriber -> topics.isReadableBy(subscriber, topic))
-                                            .orElse(true)))
-                    .forEach(subscribed::add);
-        }
+        membership.topics().forEach(name -> topics.named(name).ifPresent(subscribed::add));
+        patterns.matching(membership.pattern())
+                .filter(topic -> membership
+                        .subscriber()
+                        .map(subscriber -> topics.isReadableBy(subscriber, topic))
+                        .orElse(true))
+                .forEach(subscribed::add);
         for (TopicsSnapshot.Topic topic : subscribed) {
             ids.add(topic.id());
+            if (partitions.containsKey(new PartitionKey(topic.id(), 0))) {
+                continue; // Another member has added them.
+            }
             for (int i = 0; i < topic.racks().size(); i++) {
                 partitions.put(new PartitionKey(topic.id(), i), topic.racks().get(i));
             }

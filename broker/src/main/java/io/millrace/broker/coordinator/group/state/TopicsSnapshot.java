@@ -36,6 +36,7 @@ public final class TopicsSnapshot {
 
     private final SortedMap<String, Topic> byName = new TreeMap<>();
     private final SortedMap<Long, Topic> byId = new TreeMap<>();
+    private final List<Topic> all;
     private final long asOf;
     private final Authorizer authorizer;
 
@@ -54,6 +55,7 @@ public final class TopicsSnapshot {
             byName.put(topic.name(), topic);
             byId.put(topic.id(), topic);
         });
+        this.all = List.copyOf(byName.values());
         this.asOf = asOf;
     }
 
@@ -80,8 +82,9 @@ public final class TopicsSnapshot {
         return byName.equals(other.byName);
     }
 
-    Collection<Topic> all() {
-        return byName.values();
+    /** Returns the topics in the order of their names. */
+    List<Topic> all() {
+        return all;
     }
 
     boolean isReadableBy(MemberSettings.Subscriber subscriber, Topic topic) {

@@ -32,7 +32,13 @@ final class TransactionalOffsets {
     private static final int LISTED_MAX = 2_000;
     private static final int RECORD_OVERHEAD_BYTES = 64;
 
-    private record Producer(String group, long id) {}
+    private record Producer(String group, long id) implements Comparable<Producer> {
+        @Override
+        public int compareTo(Producer other) {
+            int order = Long.compare(id, other.id);
+            return order != 0 ? order : group.compareTo(other.group);
+        }
+    }
 
     private final GroupTable table;
     /** When each remembered marker expires, earliest first. */

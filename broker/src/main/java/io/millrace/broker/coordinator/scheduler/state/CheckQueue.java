@@ -19,7 +19,13 @@ final class CheckQueue {
     private static final int WAITERS_MAX = 10_000;
 
     /** A producer group of one topic. */
-    record Producers(long topicId, String group) {
+    record Producers(long topicId, String group) implements Comparable<Producers> {
+        @Override
+        public int compareTo(Producers other) {
+            int order = Long.compare(topicId, other.topicId);
+            return order != 0 ? order : group.compareTo(other.group);
+        }
+
         static Producers of(IndexEntry entry) {
             return new Producers(entry.topicId(), entry.half().orElseThrow().producerGroup());
         }
