@@ -37,6 +37,7 @@ class PurityTest {
                     "java.lang",
                     "java.util",
                     "java.util.function",
+                    "java.util.regex",
                     "java.util.stream",
                     "com.fasterxml.jackson.annotation", // the type names of security changes
                     "org.jspecify..",

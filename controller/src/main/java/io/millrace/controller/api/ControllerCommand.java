@@ -10,10 +10,12 @@ import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.TreeMap;
 import java.util.UUID;
 
 /**
@@ -60,7 +62,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             implements Validatable {
         public CreateTopic {
             assignment = assignment.stream().map(List::copyOf).toList();
-            settings = Map.copyOf(settings);
+            settings = Collections.unmodifiableMap(new TreeMap<>(settings));
         }
 
         public CreateTopic(
@@ -99,7 +101,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             ActorRef<ControllerReply> replyTo)
             implements Validatable {
         public AlterTopic {
-            settings = Map.copyOf(settings);
+            settings = Collections.unmodifiableMap(new TreeMap<>(settings));
             reset = List.copyOf(reset);
             assignment = assignment.stream().map(List::copyOf).toList();
         }
@@ -291,7 +293,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             ActorRef<ControllerReply> replyTo)
             implements Validatable {
         public AlterBrokerSettings {
-            settings = Map.copyOf(settings);
+            settings = Collections.unmodifiableMap(new TreeMap<>(settings));
             reset = List.copyOf(reset);
         }
 

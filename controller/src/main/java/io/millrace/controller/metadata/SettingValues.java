@@ -3,7 +3,9 @@ package io.millrace.controller.metadata;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
@@ -17,11 +19,14 @@ record SettingValues(TopicSetting.Type type, UnaryOperator<String> normalizer) {
     static final String UNLIMITED = "unlimited";
     static final String OFF = "off";
 
+    /** Possessive, because backtracking would take quadratic time on a long value. */
+    static final Pattern DECIMAL = Pattern.compile("([0-9]*+\\.)?[0-9]++([eE]-?[0-9]++)?");
+
     static final SettingValues BOOLEAN = new SettingValues(
             TopicSetting.Type.BOOLEAN, text -> choose(text.toLowerCase(Locale.ROOT), List.of("true", "false")));
 
     static final SettingValues RATIO = new SettingValues(TopicSetting.Type.DOUBLE, text -> {
-        double ratio = text.matches("[0-9]*\\.?[0-9]+([eE]-?[0-9]+)?") ? Double.parseDouble(text) : -1;
+        double ratio = DECIMAL.matcher(text).matches() ? Double.parseDouble(text) : -1;
         if (ratio < 0 || ratio > 1) {
             throw invalid("a number from 0 to 1", text);
         }
@@ -52,11 +57,12 @@ record SettingValues(TopicSetting.Type type, UnaryOperator<String> normalizer) {
 
     /** A comma-separated list, which may be empty. The canonical form is sorted and has no duplicates. */
     static SettingValues listOf(String description, String elementPattern) {
+        Predicate<String> isValid = Pattern.compile(elementPattern).asMatchPredicate();
         return new SettingValues(TopicSetting.Type.LIST, text -> {
             List<String> elements = text.isEmpty()
                     ? List.of()
                     : Arrays.stream(text.split(",", -1)).map(String::strip).toList();
-            if (!elements.stream().allMatch(element -> element.matches(elementPattern))) {
+            if (!elements.stream().allMatch(isValid)) {
                 throw invalid("a comma-separated list of " + description, text);
             }
             return elements.stream().distinct().sorted().collect(Collectors.joining(","));

@@ -61,7 +61,7 @@ public final class ReassignmentDecisions {
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
         List<PlannedReassignment> moves = new ArrayList<>();
-        Set<List<Object>> seen = new HashSet<>();
+        Set<String> seen = new HashSet<>();
         if (request.destinations().isEmpty()) {
             return reject("no partitions were specified");
         }
@@ -76,7 +76,7 @@ public final class ReassignmentDecisions {
                         topic.name(), destination.partition(), topic.partitionCount()));
             }
             String name = topic.name() + "-" + destination.partition();
-            if (!seen.add(List.of(topic.name(), destination.partition()))) {
+            if (!seen.add(name)) {
                 return reject(name + " is listed twice");
             }
             Optional<ControllerReply> problem = destination.brokers().isEmpty()

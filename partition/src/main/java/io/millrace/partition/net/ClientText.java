@@ -1,5 +1,6 @@
 package io.millrace.partition.net;
 
+import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 
 /** Makes text from a remote party safe to repeat in a log line or an error message. */
@@ -22,7 +23,10 @@ public final class ClientText {
         if (text == null) {
             return "null";
         }
-        StringBuilder escaped = new StringBuilder();
+        if (text.length() <= charsMax && isPrintableAscii(text)) {
+            return text;
+        }
+        StringBuilder escaped = new StringBuilder(Math.min(text.length(), charsMax));
         int index = 0;
         while (index < text.length() && escaped.length() < charsMax) {
             int codePoint = text.codePointAt(index);
@@ -31,7 +35,8 @@ public final class ClientText {
                 escaped.appendCodePoint(codePoint);
             } else {
                 for (char unit : Character.toChars(codePoint)) {
-                    escaped.append(String.format("\\u%04x", (int) unit));
+                    HexFormat.of().toHexDigits(escaped.append("\\u"), (byte) (unit >> Byte.SIZE));
+                    HexFormat.of().toHexDigits(escaped, (byte) unit);
                 }
             }
         }
@@ -39,6 +44,15 @@ public final class ClientText {
             escaped.append("... (").append(text.length()).append(" characters)");
         }
         return escaped.toString();
+    }
+
+    private static boolean isPrintableAscii(String text) {
+        for (int i = 0; i < text.length(); i++) {
+            if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
+                return false;
+            }
+        }
+        return true;
     }
 
     private static boolean isPrintable(int codePoint) {

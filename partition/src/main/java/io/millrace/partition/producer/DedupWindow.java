@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.UUID;
 
 /**
  * The content hashes of a partition's latest records, which let a leader detect duplicates.
@@ -30,6 +31,9 @@ final class DedupWindow {
     private static final int CAPACITY_MIN = 16;
     /** The null link. Links are slot numbers plus one. */
     private static final int NONE = 0;
+
+    /** Random, so that a producer cannot search for records that share a bucket. No result depends on it. */
+    private static final long BUCKET_MULTIPLIER = UUID.randomUUID().getLeastSignificantBits() | 1;
 
     static final int RECORD_BYTES = 3 * 8;
 
@@ -306,6 +310,6 @@ final class DedupWindow {
     }
 
     private int bucket(ContentHash hash) {
-        return (int) (hash.low() & (buckets.length - 1));
+        return (int) ((hash.low() * BUCKET_MULTIPLIER) >>> Integer.SIZE) & (buckets.length - 1);
     }
 }
