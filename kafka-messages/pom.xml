@@ -64,6 +64,10 @@
                     <include>LICENSE*</include>
                     <include>NOTICE*</include>
                   </includes>
+                  <!-- Replaced in src/main/java, because colliding keys make them extremely slow. -->
+                  <excludes>
+                    <exclude>org/apache/kafka/common/utils/ImplicitLinkedHash*</exclude>
+                  </excludes>
                 </filter>
               </filters>
               <relocations>

@@ -61,7 +61,7 @@ class FetchAndSubscribeTest extends SingleBrokerTestBase {
 
     @Test
     void fetchReturnsRecordsOrErrorPerPartition() {
-        String topic = newTopic(3);
+        String topic = newTopic(4);
         messages.produce(records(topic, 0, value("a"), value("b")));
         messages.produce(records(topic, 2, value("c")));
         FetchResponse response = messages.fetch(many(
@@ -70,7 +70,7 @@ class FetchAndSubscribeTest extends SingleBrokerTestBase {
                         at(topic, 1, 0),
                         at(topic, 9, 0),
                         at("nowhere", 0, 0),
-                        at(topic, 1, 7))
+                        at(topic, 3, 7))
                 .build());
         assertThat(response.getRecordsList()).isEmpty();
         assertThat(response.getPartitionsList()).hasSize(6);
@@ -139,18 +139,27 @@ class FetchAndSubscribeTest extends SingleBrokerTestBase {
     /** Otherwise a client could expand a few kilobytes to hundreds of megabytes by listing the partition repeatedly. */
     @Test
     void compressedBatchesCountWithDecompressedSize() {
-        String topic = newTopic(1);
+        String topic = newTopic(5);
         String large = "0".repeat(900_000);
-        assertThat(messages.produce(batches(topic, batch(Compression.ZSTD, large, large)))
-                        .getBaseOffset())
-                .isZero();
         FetchRequest.Builder request = FetchRequest.newBuilder().setMaxBytes(1_000_000);
-        for (int times = 0; times < 20; times++) {
-            request.addPartitions(at(topic, 0, 0));
+        for (int partition = 0; partition < 5; partition++) {
+            var write = batches(topic, batch(Compression.ZSTD, large, large)).toBuilder()
+                    .setPartition(partition);
+            assertThat(messages.produce(write.build()).getBaseOffset()).isZero();
+            request.addPartitions(at(topic, partition, 0));
         }
         FetchResponse response = messages.fetch(request.build());
-        assertThat(response.getPartitionsCount()).isEqualTo(20);
+        assertThat(response.getPartitionsCount()).isEqualTo(5);
         assertThat(response.getSerializedSize()).isBetween(900_000, 2_000_000);
+    }
+
+    @Test
+    void repeatedPartitionIsReadOnlyOnce() {
+        String topic = newTopic(1);
+        FetchResponse response =
+                messages.fetch(many(at(topic, 0, 0), at(topic, 0, 0)).build());
+        assertThat(response.getPartitions(0).hasError()).isFalse();
+        assertThat(response.getPartitions(1).getError().getMessage()).contains("more than once");
     }
 
     @Test

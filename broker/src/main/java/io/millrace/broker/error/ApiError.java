@@ -220,7 +220,16 @@ public sealed interface ApiError {
      *
      * @param resource the resource's name; empty for the cluster, and if the caller may not learn the name
      */
-    record NotAuthorized(String operation, String resourceType, String resource) implements ApiError {}
+    record NotAuthorized(String operation, String resourceType, String resource) implements ApiError {
+        private static final int NAME_LENGTH_MAX = 256;
+
+        /** Shortens the name, because a request can repeat the error for each of a topic's partitions. */
+        public NotAuthorized {
+            if (resource.length() > NAME_LENGTH_MAX) {
+                resource = resource.substring(0, NAME_LENGTH_MAX - 3) + "...";
+            }
+        }
+    }
 
     /**
      * The credentials are missing or invalid.

@@ -247,10 +247,8 @@ public final class AdminApi {
 
     /** Deletes the topic with this id and returns its name. An error names the topic only if the caller may see it. */
     public CompletionStage<String> deleteTopic(long topicId, RequestContext context) {
-        TopicMetadata topic = topics.metadata().topics().values().stream()
-                .filter(known -> known.id() == topicId)
-                .findFirst()
-                .orElseThrow(() -> new ApiError.UnknownTopic("").asException());
+        TopicMetadata topic =
+                topics.topicWithId(topicId).orElseThrow(() -> new ApiError.UnknownTopic("").asException());
         Resource resource = Resource.topic(topic.name());
         if (!access.allows(context, Operation.DESCRIBE, resource)) {
             var unused = access.deny(context, Operation.DESCRIBE, resource);

@@ -54,6 +54,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntPredicate;
@@ -219,6 +220,12 @@ public final class ClusterAdminApi {
                 now.brokerId(),
                 ConfiguredValue.allOf(now.akka()),
                 topics.metadata().brokerSettings()));
+    }
+
+    /** Returns the names of the dynamic settings of one broker, or of those for all brokers. */
+    public Set<String> overriddenSettings(OptionalInt broker, RequestContext context) {
+        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
+        return topics.metadata().brokerSettings().overridesOf(broker).keySet();
     }
 
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, RequestContext context) {

@@ -1,6 +1,7 @@
 package io.millrace.broker.api.admin;
 
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.produce.TopicSettingsCache;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
@@ -25,6 +26,7 @@ public final class RecordDeletion {
     private final TopicLookup topics;
     private final PartitionGateway gateway;
     private final RequestTimeouts timeouts;
+    private final TopicSettingsCache parsedSettings = new TopicSettingsCache();
 
     public RecordDeletion(
             AccessControl access, TopicLookup topics, PartitionGateway gateway, RequestTimeouts timeouts) {
@@ -50,7 +52,7 @@ public final class RecordDeletion {
         }
         TopicMetadata topic = topics.topic(request.getTopic());
         PartitionTarget target = topics.partition(topic, request.getPartition());
-        TopicSettings settings = TopicSettings.of(topic.settings());
+        TopicSettings settings = parsedSettings.of(topic);
         if (settings.isCompacted() && !settings.hasRetention()) {
             throw new ApiError.PolicyViolation("Cannot delete records from topic " + topic.name()
                             + ", because its cleanup.policy is compact. Set it to compact,delete first")

@@ -13,6 +13,7 @@ import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.error.ApiError;
@@ -298,11 +299,13 @@ return filters.usage();
         }
         ReadLimits.checkPartitions(request.getPartitionsCount());
         Map<PartitionKey, Integer> granted = new ConcurrentHashMap<>();
+        Set<PartitionKey> seen = new HashSet<>();
         MultiPartitionFetch multiFetch = new MultiPartitionFetch(
                 request.getPartitionsList().stream()
                         .map(requested -> fetchSpec(
                                 requested,
                                 denied,
+                                seen,
                                 limits.ofPartition(requested.getMaxBytes(), request.getPartitionsCount())))
                         .toList(),
                 limits.minBytes(),
@@ -356,7 +359,7 @@ return filters.usage();
     }
 
     private MultiPartitionFetch.FetchSpec fetchSpec(
-            FetchPartition requested, Map<String, ApiError> denied, int maxBytes) {
+            FetchPartition requested, Map<String, ApiError> denied, Set<PartitionKey> seen, int maxBytes) {
         try {
             ApiError denial = denied.get(requested.getTopic());
             if (denial != null) {
@@ -364,6 +367,9 @@ return filters.usage();
             }
             PartitionTarget target =
                     topics.partition(topics.readableTopic(requested.getTopic()), requested.getPartition());
+            if (!seen.add(target.key())) { // Each repetition would read a whole batch.
+                throw ReadLimits.invalid("partitions", target + " is listed more than once");
+            }
             return new MultiPartitionFetch.FetchSpec(
                     requested.getTopic(), requested.getPartition(), requested.getOffset(), maxBytes, target, null);
         } catch (ApiException e) {
@@ -418,12 +424,12 @@ return filters.usage();
         ReadLimits.checkPartitions(request.getPartitionsCount());
         FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
         ReadMode mode = mode(request.getReadFrom(), false, request.getIsolation());
-        Set<List<Object>> names = new HashSet<>();
+        Set<NamedPartition> names = new HashSet<>();
         for (SubscribePartition spec : request.getPartitionsList()) {
             if (spec.getTopic().length() > TopicName.LENGTH_MAX) { // the stream would retain the name
                 throw ReadLimits.invalid("topic", "must have at most " + TopicName.LENGTH_MAX + " characters");
             }
-            if (!names.add(List.of(spec.getTopic(), spec.getPartition()))) {
+            if (!names.add(new NamedPartition(spec.getTopic(), spec.getPartition()))) {
                 throw ReadLimits.invalid(
                         "partitions", spec.getTopic() + "-" + spec.getPartition() + " is listed more than once");
             }

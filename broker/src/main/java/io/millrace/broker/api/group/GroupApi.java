@@ -51,7 +51,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -421,10 +420,11 @@ public final class GroupApi {
     private List<PartitionTarget> targets(List<TopicPartitions> requested) {
         ClusterMetadata metadata = topics.metadata();
         TreeMap<PartitionKey, PartitionTarget> targets = new TreeMap<>();
-        for (TopicPartitions one : new LinkedHashSet<>(requested)) { // look up duplicate entries only once
+        Set<Long> expanded = new HashSet<>();
+        for (TopicPartitions one : requested) {
             TopicMetadata topic = consumableTopic(metadata, one.getTopic(), one.getTopicId());
             List<Integer> numbers = one.getPartitionsList();
-            if (numbers.isEmpty()) {
+            if (numbers.isEmpty() && expanded.add(topic.id())) {
                 numbers = IntStream.range(0, topic.partitionCount()).boxed().toList();
             }
             for (int number : numbers) {

@@ -26,6 +26,7 @@ import io.millrace.protocol.security.Resource;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -54,9 +55,21 @@ public final class GroupOffsetsApi {
     private static final OffsetAndMetadata NO_OFFSET = new OffsetAndMetadata(-1, "");
 
     /** A topic, named by its name or, if that is empty, by its id. */
-    public record TopicRef(String name, long id) {}
+    public record TopicRef(String name, long id) implements Comparable<TopicRef> {
+        @Override
+        public int compareTo(TopicRef other) {
+            int order = Long.compare(id, other.id);
+            return order != 0 ? order : name.compareTo(other.name);
+        }
+    }
 
-    public record PartitionRef(TopicRef topic, int partition) {}
+    public record PartitionRef(TopicRef topic, int partition) implements Comparable<PartitionRef> {
+        @Override
+        public int compareTo(PartitionRef other) {
+            int order = Integer.compare(partition, other.partition);
+            return order != 0 ? order : topic.compareTo(other.topic);
+        }
+    }
 
     /** A committed offset. The offset and the leader epoch are -1 if there is none. */
     public record Position(PartitionRef partition, long offset, int leaderEpoch, String metadata) {}
@@ -262,7 +275,7 @@ public final class GroupOffsetsApi {
                             GroupReply.OffsetsDeleted.class,
                             timeouts.timeoutMillis(context))
                     .thenApply(deleted -> {
-                        Set<PartitionKey> subscribed = Set.copyOf(deleted.subscribed());
+                        Set<PartitionKey> subscribed = new HashSet<>(deleted.subscribed());
                         resolved.targets().forEach((partition, target) -> {
                             if (subscribed.contains(target.key())) {
                                 resolved.errors().put(partition, new ApiError.GroupNotEmpty(group, 1));
@@ -276,13 +289,13 @@ public final class GroupOffsetsApi {
     private Resolved resolve(List<PartitionRef> partitions, Operation operation, RequestContext context) {
         check(partitions.size() <= PARTITIONS_MAX, "partitions", "must have at most " + PARTITIONS_MAX + " entries");
         ClusterMetadata metadata = topics.metadata();
-        Map<Long, String> namesById = new HashMap<>();
-        if (partitions.stream().anyMatch(partition -> partition.topic().name().isEmpty())) {
-            metadata.topics().values().forEach(topic -> namesById.put(topic.id(), topic.name()));
-        }
+
         Function<PartitionRef, String> nameOf =
                 partition -> partition.topic().name().isEmpty()
-                        ? namesById.getOrDefault(partition.topic().id(), "")
+                        ? topics.topicWithId(partition.topic().id())
+                                .filter(topic -> isIn(metadata, topic))
+                                .map(TopicMetadata::name)
+                                .orElse("")
                         : partition.topic().name();
         Map<String, ApiError> denied = access.deniedTopics(
                 context, operation, partitions.stream().map(nameOf).filter(name -> !name.isEmpty()));
@@ -306,5 +319,10 @@ public final class GroupOffsetsApi {
             }
         }
         return resolved;
+    }
+
+    /** A lookup by id may see newer metadata, in which the name belongs to another topic. */
+    private static boolean isIn(ClusterMetadata metadata, TopicMetadata topic) {
+        return topic.id() <= metadata.appliedIndex();
     }
 }

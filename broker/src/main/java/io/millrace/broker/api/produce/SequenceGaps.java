@@ -31,7 +31,13 @@ final class SequenceGaps {
 
     private static final int PARTITIONS_MAX = 1_000;
 
-    record Key(String topic, int partition) {}
+    record Key(String topic, int partition) implements Comparable<Key> {
+        @Override
+        public int compareTo(Key other) {
+            int order = Integer.compare(partition, other.partition);
+            return order != 0 ? order : topic.compareTo(other.topic);
+        }
+    }
 
     private record Gap(ProducerBatch failed, ApiError error, int successors) {
         boolean precedes(ProducerBatch batch) {

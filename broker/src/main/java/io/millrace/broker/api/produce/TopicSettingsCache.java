@@ -6,14 +6,14 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 
 /** A direct-mapped cache of parsed topic settings, so that a produce request need not parse them. Thread-safe. */
-final class TopicSettingsCache {
+public final class TopicSettingsCache {
     private static final int SLOTS = 256;
 
     private record Parsed(Map<String, String> overrides, TopicSettings settings) {}
 
     private final AtomicReferenceArray<Parsed> slots = new AtomicReferenceArray<>(SLOTS);
 
-    TopicSettings of(TopicMetadata topic) {
+    public TopicSettings of(TopicMetadata topic) {
         if (topic.settings().isEmpty()) {
             return TopicSettings.DEFAULT;
         }

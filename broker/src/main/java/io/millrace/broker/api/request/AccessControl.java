@@ -175,7 +175,7 @@ public final class AccessControl {
 
     private static ErrorReason reasonOf(Throwable thrown) {
         return ApiException.unwrap(thrown) instanceof ApiException expected
-                ? ErrorDescriptions.describe(expected.error()).reason()
+                ? ErrorDescriptions.reason(expected.error())
                 : ErrorReason.INTERNAL_ERROR;
     }
 

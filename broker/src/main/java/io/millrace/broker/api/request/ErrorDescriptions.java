@@ -57,7 +57,17 @@ public final class ErrorDescriptions {
 
     /** Returns the name of an error's reason, such as NO_LEADER. */
     public static String reasonName(ApiError error) {
-        return describe(error).reason().name();
+        return reason(error).name();
+    }
+
+    /** Builds no text for the errors that one request can have for thousands of partitions. */
+    public static ErrorReason reason(ApiError error) {
+        if (error instanceof ApiError.NotAuthorized) {
+            return ErrorReason.NOT_AUTHORIZED;
+        }
+        return error instanceof ApiError.UnknownTopic
+                ? ErrorReason.UNKNOWN_TOPIC
+                : describe(error).reason();
     }
 
     private static ErrorDescription describeFairShare(ApiError.FairShareExceeded f) {

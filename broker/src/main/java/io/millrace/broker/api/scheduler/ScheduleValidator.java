@@ -4,6 +4,7 @@ import static io.millrace.broker.api.group.GroupRequestValidator.check;
 
 import com.google.protobuf.MessageLite;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.produce.TopicSettingsCache;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
 import io.millrace.broker.coordinator.share.DeadLetterHeaders;
@@ -41,6 +42,7 @@ public final class ScheduleValidator {
     private final TopicLookup topics;
     private final IntSupplier messageBytesMax;
     private final int requestBytesMax;
+    private final TopicSettingsCache parsedSettings = new TopicSettingsCache();
 
     public ScheduleValidator(TopicLookup topics, IntSupplier messageBytesMax, int requestBytesMax) {
         this.topics = topics;
@@ -49,7 +51,7 @@ public final class ScheduleValidator {
     }
 
     List<SchedulerClient.Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
-        return validate(topic, TopicSettings.of(topic.settings()), messages);
+        return validate(topic, parsedSettings.of(topic), messages);
     }
 
     /** Ignores the topic's rules, which may have changed since the message was accepted. Its delivery applies them. */

@@ -7,6 +7,7 @@ import io.millrace.broker.api.group.GroupRequestValidator;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
+import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.coordinator.transaction.TransactionCoordinatorClient;
@@ -32,7 +33,6 @@ import io.millrace.protocol.v1.ForceAbortTransactionRequest;
 import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.ListTransactionsResponse;
 import io.millrace.protocol.v1.TransactionDescription;
-import io.millrace.protocol.v1.TransactionPartition;
 import io.millrace.protocol.v1.TransactionState;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
@@ -187,23 +187,23 @@ public final class TransactionApi {
      *
      * @return the partitions that are denied or do not exist; nothing was added unless this is empty
      */
-    public CompletionStage<Map<TransactionPartition, ApiError>> addPartitions(
-            TransactionalProducer producer, List<TransactionPartition> partitions, RequestContext context) {
+    public CompletionStage<Map<NamedPartition, ApiError>> addPartitions(
+            TransactionalProducer producer, List<NamedPartition> partitions, RequestContext context) {
         require(context, Operation.WRITE, producer.transactionalId());
         topics.metadata(); // throws if this broker is not ready
         Map<String, ApiError> denied = access.deniedTopics(
-                context, Operation.WRITE, partitions.stream().map(TransactionPartition::getTopic));
-        Map<TransactionPartition, ApiError> errors = new LinkedHashMap<>();
+                context, Operation.WRITE, partitions.stream().map(NamedPartition::topic));
+        Map<NamedPartition, ApiError> errors = new LinkedHashMap<>();
         SortedSet<PartitionKey> keys = new TreeSet<>();
-        for (TransactionPartition partition : partitions) {
-            String topic = partition.getTopic();
+        for (NamedPartition partition : partitions) {
+            String topic = partition.topic();
             if (denied.containsKey(topic)) {
                 errors.put(partition, denied.get(topic));
             } else if (TopicName.isInternal(topic)) {
                 errors.put(partition, new ApiError.InvalidTopicName(topic, "clients cannot write to internal topics"));
             } else {
                 try {
-                    keys.add(target(topic, partition.getPartition()).key());
+                    keys.add(target(topic, partition.partition()).key());
                 } catch (ApiException unknown) {
                     errors.put(partition, unknown.error());
                 }

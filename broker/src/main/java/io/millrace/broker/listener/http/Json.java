@@ -21,8 +21,10 @@ final class Json {
             .maxNumberLength(64)
             .build();
 
-    private static final ObjectMapper MAPPER = new ObjectMapper(
-                    JsonFactory.builder().streamReadConstraints(LIMITS).build())
+    private static final ObjectMapper MAPPER = new ObjectMapper(JsonFactory.builder()
+                    .disable(JsonFactory.Feature.INTERN_FIELD_NAMES) // slow for colliding names
+                    .streamReadConstraints(LIMITS)
+                    .build())
             .registerModule(new Jdk8Module())
             .registerModule(new JavaTimeModule())
             .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)

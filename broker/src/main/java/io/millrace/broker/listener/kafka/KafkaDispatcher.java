@@ -17,11 +17,13 @@ import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
+import io.millrace.shaded.kafka.common.message.ProduceResponseData;
+import io.millrace.shaded.kafka.common.message.ProduceResponseData.PartitionProduceResponse;
+import io.millrace.shaded.kafka.common.message.ProduceResponseData.TopicProduceResponse;
 import io.millrace.shaded.kafka.common.message.RequestHeaderData;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.ApiMessage;
 import io.millrace.shaded.kafka.common.protocol.Errors;
-import io.millrace.shaded.kafka.common.record.MemoryRecords;
 import io.millrace.shaded.kafka.common.requests.AbstractRequest;
 import io.millrace.shaded.kafka.common.requests.AbstractResponse;
 import java.nio.ByteBuffer;
@@ -168,7 +170,7 @@ final class KafkaDispatcher {
             ResponseEncoder.Encoded rejection = VersionNegotiation.rejectOldProduce(correlationId, version, reader);
             return () -> send(slot, rejection, () -> {});
         }
-        AbstractRequest body = AbstractRequest.parseRequest(key, version, reader).request;
+        AbstractRequest body = reader.readRequest(key, version);
         if (disconnected && body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
 return () -> send(slot, null, () -> {});
 }
@@ -240,11 +242,8 @@ return () -> send(slot, null, () -> {});
 
     /** Closes the connection and returns null if the request cannot have a response, as with acks=0. */
     private @Nullable ApiMessage errorResponse(AbstractRequest body, Throwable error) {
-        if (body.data() instanceof ProduceRequestData produce) {
-            // Kafka's error response fails on null records, although the schema allows them.
-            produce.topicData().forEach(topic -> topic.partitionData().stream()
-                    .filter(partition -> partition.records() == null)
-                    .forEach(partition -> partition.setRecords(MemoryRecords.EMPTY)));
+        if (body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
+            return failedProduce(produce, error);
         }
         AbstractResponse response = body.getErrorResponse(error);
         if (response == null) {
@@ -252,6 +251,23 @@ return () -> send(slot, null, () -> {});
             return null;
         }
         return response.data();
+    }
+
+    /** Replaces Kafka's error response, which searches the topics for each partition and fails on null records. */
+    private static ProduceResponseData failedProduce(ProduceRequestData produce, Throwable error) {
+        short code = Errors.forException(error).code();
+        ProduceResponseData response = new ProduceResponseData();
+        for (var topic : produce.topicData()) {
+            var results = new TopicProduceResponse().setName(topic.name()).setTopicId(topic.topicId());
+            for (var partition : topic.partitionData()) {
+                var result = new PartitionProduceResponse()
+                        .setIndex(partition.index())
+                        .setBaseOffset(-1);
+                results.partitionResponses().add(result.setErrorCode(code).setErrorMessage(error.getMessage()));
+            }
+            response.responses().add(results);
+        }
+        return response;
     }
 
     private void send(ResponseSequencer.Slot slot, ResponseEncoder.@Nullable Encoded response, Runnable onWritten) {

@@ -1,7 +1,10 @@
 package io.millrace.broker.listener.kafka;
 
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.ByteBufferAccessor;
 import io.millrace.shaded.kafka.common.protocol.types.RawTaggedField;
+import io.millrace.shaded.kafka.common.requests.AbstractRequest;
+import io.millrace.shaded.kafka.common.requests.ListOffsetsRequest;
 import java.nio.ByteBuffer;
 import java.util.List;
 
@@ -19,10 +22,27 @@ final class RequestReader extends ByteBufferAccessor {
     /** An estimate of the heap that a parsed field occupies. */
     private static final int FIELD_HEAP_BYTES = 32;
 
+    /** Handlers may compare two topic names for each partition. This limits the product of the two lengths. */
+    static final long COMPARED_BYTES_MAX = FIELDS_MAX * 1_024L;
+
     private int fields;
+    private int longestString;
+    private int secondLongestString;
 
     RequestReader(ByteBuffer frame) {
         super(frame);
+    }
+
+    /** Parses the body of a request. */
+    AbstractRequest readRequest(ApiKeys key, short version) {
+        if (key != ApiKeys.LIST_OFFSETS) {
+            return AbstractRequest.parseRequest(key, version, this).request;
+        }
+        // This request's constructor takes quadratic time for colliding partitions, so it gets none.
+        AbstractRequest request =
+                ListOffsetsRequest.Builder.forReplica(version, -1).build(version);
+        request.data().read(this, version);
+        return request;
     }
 
     /** Returns an estimate of the heap that the parsed fields occupy, in addition to the frame. */
@@ -33,6 +53,9 @@ final class RequestReader extends ByteBufferAccessor {
     private void count() {
         if (++fields > FIELDS_MAX) {
             throw new IllegalArgumentException("it has more than " + FIELDS_MAX + " fields");
+        } else if ((long) fields * secondLongestString > COMPARED_BYTES_MAX) {
+            throw new IllegalArgumentException("it has more than " + (fields - 1)
+                    + " fields, and several strings of at least " + secondLongestString + " bytes");
         }
     }
 
@@ -71,6 +94,13 @@ final class RequestReader extends ByteBufferAccessor {
     public int readUnsignedVarint() {
         count();
         return super.readUnsignedVarint();
+    }
+
+    @Override
+    public String readString(int length) {
+        secondLongestString = Math.max(secondLongestString, Math.min(longestString, length));
+        longestString = Math.max(longestString, length);
+        return super.readString(length);
     }
 
     @Override

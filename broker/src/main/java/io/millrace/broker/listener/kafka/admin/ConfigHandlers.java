@@ -1,11 +1,14 @@
 package io.millrace.broker.listener.kafka.admin;
 
+import static io.millrace.protocol.security.Operation.DESCRIBE_CONFIGS;
+
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.TopicSettingValue;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
 import io.millrace.protocol.v1.AlterTopicRequest;
@@ -45,8 +48,8 @@ final class ConfigHandlers {
 
     /** The changes to one resource. Unless it is incremental, it resets all other settings. */
     private record Alteration(byte type, String name, List<Operation> operations, boolean incremental) {
-        List<Object> resource() {
-            return List.of(type, name);
+        String resource() {
+            return type + ":" + name;
         }
     }
 
@@ -79,9 +82,9 @@ final class ConfigHandlers {
 
     CompletionStage<DescribeConfigsResponseData> describe(DescribeConfigsRequestData data, KafkaRequest request) {
         // A repeated resource is described once, so that a small request cannot cause a huge response.
-        Set<List<Object>> seen = new HashSet<>();
+        Set<String> seen = new HashSet<>();
         List<DescribeConfigsResource> resources = data.resources().stream()
-                .filter(resource -> seen.add(List.of(resource.resourceType(), resource.resourceName())))
+                .filter(resource -> seen.add(resource.resourceType() + ":" + resource.resourceName()))
                 .toList();
         return new EntryRunner(request)
                 .run(
@@ -97,23 +100,26 @@ final class ConfigHandlers {
             DescribeConfigsResource resource, RequestContext context) {
         return switch (ConfigResource.Type.forId(resource.resourceType())) {
             case TOPIC -> CompletableFuture.completedFuture(topicConfigs(resource.resourceName(), context));
-            case BROKER ->
-                describeBroker(context).thenApply(described -> {
-                    OptionalInt broker = brokerOf(resource.resourceName());
-                    if (broker.isEmpty()) {
-                        return BrokerConfigs.ofCluster(described);
-                    } else if (broker.getAsInt() != described.getBrokerId()) {
-                        throw new Refusal(
-                                Errors.INVALID_REQUEST,
-                                "This is broker " + described.getBrokerId() + ". Send the request to broker "
-                                        + broker.getAsInt() + ".");
-                    }
-                    return BrokerConfigs.ofBroker(described, live.get());
-                });
+            case BROKER -> brokerConfigs(resource.resourceName(), context);
             case GROUP -> groups.describe(resource.resourceName(), context);
             case CLIENT_METRICS, BROKER_LOGGER -> CompletableFuture.completedFuture(List.of());
             case UNKNOWN -> throw unsupported(resource.resourceType());
         };
+    }
+
+    /** Checks the name first, because describing the broker is too expensive to repeat for every entry. */
+    private CompletionStage<List<DescribeConfigsResourceResult>> brokerConfigs(String name, RequestContext context) {
+        apis.access().require(context, DESCRIBE_CONFIGS, Resource.CLUSTER);
+        OptionalInt broker = brokerOf(name);
+        int self = live.get().brokerId();
+        if (broker.orElse(self) != self) {
+            throw new Refusal(
+                    Errors.INVALID_REQUEST, "This is broker " + self + ". Send the request to broker " + name + ".");
+        }
+        return describeBroker(context)
+                .thenApply(described -> broker.isEmpty()
+                        ? BrokerConfigs.ofCluster(described)
+                        : BrokerConfigs.ofBroker(described, live.get()));
     }
 
     private List<DescribeConfigsResourceResult> topicConfigs(String topic, RequestContext context) {
@@ -133,7 +139,7 @@ final class ConfigHandlers {
             List<DescribeConfigsResourceResult> all,
             DescribeConfigsResource resource,
             DescribeConfigsRequestData data) {
-        Set<String> keys = Set.copyOf(Objects.requireNonNullElse(resource.configurationKeys(), List.of()));
+        Set<String> keys = new HashSet<>(Objects.requireNonNullElse(resource.configurationKeys(), List.of()));
         return all.stream()
                 .filter(config -> keys.isEmpty() || keys.contains(config.name()))
                 .map(config -> data.includeSynonyms() ? config : config.setSynonyms(List.of()))
@@ -199,7 +205,7 @@ final class ConfigHandlers {
             boolean validateOnly,
             KafkaRequest request,
             BiFunction<Alteration, EntryError, R> result) {
-        Set<List<Object>> duplicates = EntryRunner.duplicates(alterations, Alteration::resource);
+        Set<String> duplicates = EntryRunner.duplicates(alterations, Alteration::resource);
         EntryRunner.Step<Alteration, Void> step = (alteration, context) -> {
             if (duplicates.contains(alteration.resource())) {
                 throw new Refusal(Errors.INVALID_REQUEST, "The request lists this resource more than once.");
@@ -243,18 +249,15 @@ final class ConfigHandlers {
                 .filter(one -> one.type() != OpType.DELETE || !BrokerConfigs.THROTTLES.contains(one.name()))
                 .forEach(one -> change.add(
                         BrokerConfigs.writableName(one.name()), one.type(), one.value(), name -> Optional.empty()));
-        CompletionStage<Set<String>> replaced = alteration.incremental()
-                ? CompletableFuture.completedFuture(Set.of())
-                : describeBroker(context).thenApply(described -> BrokerConfigs.overrides(described, broker)
-                        .keySet());
-        return replaced.thenCompose(names -> {
-            change.resetOthers(names.stream());
-            AlterBrokerConfigRequest.Builder request = AlterBrokerConfigRequest.newBuilder()
-                    .putAllSettings(change.set())
-                    .addAllResetSettings(change.reset());
-            broker.ifPresent(request::setBrokerId);
-            return apis.clusterAdmin().alterBrokerConfig(request.build(), validateOnly, context);
-        });
+        if (!alteration.incremental()) {
+            change.resetOthers(apis.clusterAdmin().overriddenSettings(broker, context).stream()
+                    .map(name -> BrokerConfigs.PREFIX + name));
+        }
+        AlterBrokerConfigRequest.Builder request = AlterBrokerConfigRequest.newBuilder()
+                .putAllSettings(change.set())
+                .addAllResetSettings(change.reset());
+        broker.ifPresent(request::setBrokerId);
+        return apis.clusterAdmin().alterBrokerConfig(request.build(), validateOnly, context);
     }
 
     private CompletionStage<Void> alterGroup(Alteration alteration, boolean validateOnly, RequestContext context) {

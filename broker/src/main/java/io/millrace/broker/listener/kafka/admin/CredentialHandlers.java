@@ -19,10 +19,10 @@ import io.millrace.shaded.kafka.common.message.DescribeUserScramCredentialsRespo
 import io.millrace.shaded.kafka.common.message.DescribeUserScramCredentialsResponseData.DescribeUserScramCredentialsResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
@@ -92,7 +92,7 @@ final class CredentialHandlers {
         List<ScramMechanism> all = Stream.concat(
                         delete.stream(), change.set().stream().map(one -> mechanism(one.mechanism())))
                 .toList();
-        if (Set.copyOf(all).size() < all.size()) {
+        if (new HashSet<>(all).size() < all.size()) {
             throw new Refusal(Errors.DUPLICATE_RESOURCE, "The request changes the same credential more than once.");
         }
         return security.alterCredentials(

@@ -50,7 +50,7 @@ final class EntryRunner {
     }
 
     /** Returns the keys that occur more than once. */
-    static <E, K> Set<K> duplicates(Collection<E> entries, Function<E, K> key) {
+    static <E, K extends Comparable<K>> Set<K> duplicates(Collection<E> entries, Function<E, K> key) {
         Set<K> seen = new HashSet<>();
         return entries.stream().map(key).filter(one -> !seen.add(one)).collect(Collectors.toSet());
     }

@@ -12,7 +12,13 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** A partition as a request names it. It has not been validated. */
-record PartitionEntry(String topic, int partition) {
+record PartitionEntry(String topic, int partition) implements Comparable<PartitionEntry> {
+    @Override
+    public int compareTo(PartitionEntry other) {
+        int order = Integer.compare(partition, other.partition);
+        return order != 0 ? order : topic.compareTo(other.topic);
+    }
+
     /** Returns the distinct partitions of a request's topics, in order. */
     static <T> Set<PartitionEntry> of(
             Collection<T> topics, Function<T, String> name, Function<T, List<Integer>> partitions) {

@@ -93,12 +93,13 @@ final class QuotaHandlers {
     }
 
     CompletionStage<AlterClientQuotasResponseData> alter(AlterClientQuotasRequestData data, KafkaRequest request) {
-        var duplicates = EntryRunner.duplicates(data.entries(), entry -> entry.entity());
+        var duplicates =
+                EntryRunner.duplicates(data.entries(), entry -> entry.entity().toString());
         return new EntryRunner(request)
                 .change(
                         data.entries(),
                         (entry, context) -> {
-                            if (duplicates.contains(entry.entity())) {
+                            if (duplicates.contains(entry.entity().toString())) {
                                 throw invalid("The request lists this entity more than once.");
                             }
                             return apply(fromKafka(entry), data.validateOnly(), context);

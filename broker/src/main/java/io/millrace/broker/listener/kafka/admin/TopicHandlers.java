@@ -40,6 +40,8 @@ import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData.Deletabl
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -53,6 +55,9 @@ final class TopicHandlers {
 
     /** The response lists all configs of each topic, so it is much larger than the request. */
     private static final int CREATIONS_MAX = 10_000;
+
+    /** The limit for all topics of a request, as in Kafka. The controller places each partition, even to validate. */
+    private static final int CREATED_PARTITIONS_MAX = 10_000;
 
     private static final int DEFAULT = -1;
 
@@ -70,6 +75,16 @@ final class TopicHandlers {
         if (data.topics().size() > CREATIONS_MAX) {
             throw new ApiError.InvalidRequest(
                             "topics", "has " + data.topics().size() + " entries; send at most " + CREATIONS_MAX)
+                    .asException();
+        }
+        long partitions = data.topics().stream()
+                .mapToLong(topic ->
+                        Math.max(topic.numPartitions(), topic.assignments().size()))
+                .map(count -> count > 0 ? count : live.get().defaultPartitions())
+                .sum();
+        if (partitions > CREATED_PARTITIONS_MAX && data.topics().size() > 1) {
+            throw new ApiError.PolicyViolation("the request creates " + partitions + " partitions; the limit is "
+                            + CREATED_PARTITIONS_MAX + ". Send smaller requests")
                     .asException();
         }
         Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatableTopic::name);
@@ -110,8 +125,10 @@ final class TopicHandlers {
                     Errors.INVALID_REPLICATION_FACTOR,
                     "The replication factor is 0. Use at least 1, or -1 for the default.");
         }
+        Map<Integer, CreatableReplicaAssignment> assignments = new HashMap<>();
+        topic.assignments().forEach(one -> assignments.put(one.partitionIndex(), one));
         for (int partition = 0; partition < topic.assignments().size(); partition++) {
-            CreatableReplicaAssignment replicas = topic.assignments().find(partition);
+            CreatableReplicaAssignment replicas = assignments.get(partition);
             if (replicas == null) {
                 throw new Refusal(
                         Errors.INVALID_REPLICA_ASSIGNMENT,
@@ -145,10 +162,11 @@ final class TopicHandlers {
     }
 
     CompletionStage<DeleteTopicsResponseData> deleteTopics(DeleteTopicsRequestData data, KafkaRequest request) {
+        Set<String> seen = new HashSet<>();
         List<DeleteTopicState> topics = Stream.concat(
                         data.topics().stream(),
                         data.topicNames().stream().map(name -> new DeleteTopicState().setName(name)))
-                .distinct()
+                .filter(topic -> seen.add(topic.toString()))
                 .toList();
         return new EntryRunner(request, data.timeoutMs())
                 .run(

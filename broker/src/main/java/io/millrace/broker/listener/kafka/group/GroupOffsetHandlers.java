@@ -293,19 +293,16 @@ final class GroupOffsetHandlers {
                 .toList();
         OffsetDeleteResponseData response = new OffsetDeleteResponseData();
         Function<Map<PartitionRef, ApiError>, OffsetDeleteResponseData> deleted = errors -> {
+            Map<String, OffsetDeleteResponseTopic> topics = new LinkedHashMap<>();
             for (PartitionRef partition : partitions) {
-                String name = partition.topic().name();
-                if (response.topics().find(name) == null) {
-                    response.topics().add(new OffsetDeleteResponseTopic().setName(name));
-                }
                 ApiError error = errors.get(partition);
-                response.topics()
-                        .find(name)
+                topics.computeIfAbsent(partition.topic().name(), name -> new OffsetDeleteResponseTopic().setName(name))
                         .partitions()
                         .add(new OffsetDeleteResponsePartition()
                                 .setPartitionIndex(partition.partition())
                                 .setErrorCode(error == null ? Errors.NONE.code() : partitionCode(error, request)));
             }
+            response.topics().addAll(topics.values());
             return response;
         };
         return call(

@@ -4,6 +4,7 @@ import io.millrace.broker.api.fetch.LeaderReadApi;
 import io.millrace.broker.api.fetch.LeaderReadApi.PartitionRecords;
 import io.millrace.broker.api.fetch.LeaderReadApi.Position;
 import io.millrace.broker.api.fetch.LeaderReadApi.Source;
+import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
@@ -58,7 +59,7 @@ final class FetchHandler {
         boolean fromReplica = data.replicaId() >= 0 || data.replicaState().replicaId() >= 0;
         int waitMillis = data.maxWaitMs();
         List<Slot> slots = new ArrayList<>();
-        Set<Source> seen = new HashSet<>();
+        Set<NamedPartition> seen = new HashSet<>();
         for (FetchTopic topic : data.topics()) {
             String name = byId ? routing.topicName(topic.topicId()) : topic.topic();
             FetchableTopicResponse results =
@@ -76,7 +77,7 @@ final class FetchHandler {
                     waitMillis = 0;
                 } else {
                     Source source = new Source(name, partition.partition(), partition.currentLeaderEpoch());
-                    if (!seen.add(new Source(name, partition.partition(), -1))) {
+                    if (!seen.add(new NamedPartition(name, partition.partition()))) {
                         waitMillis = 0; // Each repetition would wait at the partition, and then read the same records.
                     }
                     slots.add(new Slot(

@@ -5,6 +5,7 @@ import io.millrace.broker.api.fetch.LeaderReadApi.Found;
 import io.millrace.broker.api.fetch.LeaderReadApi.Lookup;
 import io.millrace.broker.api.fetch.LeaderReadApi.Search;
 import io.millrace.broker.api.fetch.LeaderReadApi.Source;
+import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
@@ -57,7 +58,7 @@ final class OffsetLookupHandler {
 
     CompletionStage<ListOffsetsResponseData> listOffsets(ListOffsetsRequestData data, KafkaRequest request) {
         ListOffsetsResponseData response = new ListOffsetsResponseData();
-        Set<TopicPartitionKey> seen = new HashSet<>();
+        Set<NamedPartition> seen = new HashSet<>();
         List<Slot> slots = new ArrayList<>();
         for (ListOffsetsTopic topic : data.topics()) {
             ListOffsetsTopicResponse results = new ListOffsetsTopicResponse().setName(topic.name());
@@ -71,7 +72,7 @@ final class OffsetLookupHandler {
                         : SPECIAL_TIMESTAMPS.get(partition.timestamp());
                 if (search == null || request.version() < search.sinceVersion()) {
                     result.setErrorCode(Errors.UNSUPPORTED_VERSION.code());
-                } else if (!seen.add(new TopicPartitionKey(topic.name(), partition.partitionIndex()))) {
+                } else if (!seen.add(new NamedPartition(topic.name(), partition.partitionIndex()))) {
                     result.setErrorCode(Errors.INVALID_REQUEST.code());
                 } else {
                     Source source =
@@ -92,8 +93,6 @@ final class OffsetLookupHandler {
         }
         return find(slots, request.context(data.timeoutMs()), request).thenApply(done -> response);
     }
-
-    private record TopicPartitionKey(String topic, int partition) {}
 
     /**
      * A consumer asks for the end of an epoch to learn whether the log was truncated below its position (KIP-320).

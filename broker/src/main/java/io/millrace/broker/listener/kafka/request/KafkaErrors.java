@@ -23,7 +23,7 @@ public final class KafkaErrors {
                 case TRANSACTIONAL_ID -> Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
             };
         }
-        return switch (ErrorDescriptions.describe(error).reason()) {
+        return switch (ErrorDescriptions.reason(error)) {
             case UNKNOWN_TOPIC, UNKNOWN_PARTITION -> Errors.UNKNOWN_TOPIC_OR_PARTITION;
             case OFFSET_OUT_OF_RANGE, OFFSET_BEYOND_LOG_END -> Errors.OFFSET_OUT_OF_RANGE;
             case MESSAGE_TOO_LARGE -> Errors.MESSAGE_TOO_LARGE;

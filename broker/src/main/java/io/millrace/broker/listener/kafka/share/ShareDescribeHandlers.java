@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.metadata.MetadataApi;
+import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
@@ -112,14 +113,14 @@ final class ShareDescribeHandlers {
     /** Omits the partitions in which the group has no offset. */
     private DescribeShareGroupOffsetsResponseGroup offsetsOf(
             ShareGroupDescription group, DescribeShareGroupOffsetsRequestGroup wanted, RequestContext caller) {
-        Set<Map.Entry<String, Integer>> named = new HashSet<>();
+        Set<NamedPartition> named = new HashSet<>();
         if (wanted.topics() != null) {
-            wanted.topics()
-                    .forEach(topic -> topic.partitions().forEach(one -> named.add(Map.entry(topic.topicName(), one))));
+            wanted.topics().forEach(topic -> topic.partitions()
+                    .forEach(one -> named.add(new NamedPartition(topic.topicName(), one))));
         }
         Map<String, List<DescribeShareGroupOffsetsResponsePartition>> byTopic = new TreeMap<>();
         for (ShareGroupPartition one : group.getPartitionsList()) {
-            if (wanted.topics() == null || named.contains(Map.entry(one.getTopic(), one.getPartition()))) {
+            if (wanted.topics() == null || named.contains(new NamedPartition(one.getTopic(), one.getPartition()))) {
                 byTopic.computeIfAbsent(one.getTopic(), absent -> new ArrayList<>())
                         .add(new DescribeShareGroupOffsetsResponsePartition()
                                 .setPartitionIndex(one.getPartition())

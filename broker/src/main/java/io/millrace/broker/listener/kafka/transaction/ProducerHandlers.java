@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka.transaction;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 
 import io.millrace.broker.api.produce.ProduceApi;
+import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.transaction.TransactionApi;
 import io.millrace.broker.api.transaction.TransactionalProducer;
 import io.millrace.broker.error.ApiError;
@@ -10,7 +11,6 @@ import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.InitProducerRequest;
-import io.millrace.protocol.v1.TransactionPartition;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnRequestData;
 import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnResponseData;
@@ -23,6 +23,7 @@ import io.millrace.shaded.kafka.common.message.EndTxnResponseData;
 import io.millrace.shaded.kafka.common.message.InitProducerIdRequestData;
 import io.millrace.shaded.kafka.common.message.InitProducerIdResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -91,8 +92,8 @@ final class ProducerHandlers {
             AddPartitionsToTxnRequestData data, KafkaRequest request) {
         TransactionalProducer producer = new TransactionalProducer(
                 data.v3AndBelowTransactionalId(), data.v3AndBelowProducerId(), data.v3AndBelowProducerEpoch());
-        List<TransactionPartition> partitions = data.v3AndBelowTopics().stream()
-                .flatMap(topic -> topic.partitions().stream().map(index -> partition(topic.name(), index)))
+        List<NamedPartition> partitions = data.v3AndBelowTopics().stream()
+                .flatMap(topic -> topic.partitions().stream().map(index -> new NamedPartition(topic.name(), index)))
                 .distinct()
                 .toList();
         return call(
@@ -105,14 +106,7 @@ final class ProducerHandlers {
                 });
     }
 
-    static TransactionPartition partition(String topic, int index) {
-        return TransactionPartition.newBuilder()
-                .setTopic(topic)
-                .setPartition(index)
-                .build();
-    }
-
-    private static Errors partitionCode(TransactionPartition partition, Map<TransactionPartition, ApiError> refused) {
+    private static Errors partitionCode(NamedPartition partition, Map<NamedPartition, ApiError> refused) {
         ApiError error = refused.get(partition);
         if (error != null) {
             return KafkaErrors.of(error);
@@ -121,20 +115,17 @@ final class ProducerHandlers {
     }
 
     private static AddPartitionsToTxnResponseData added(
-            List<TransactionPartition> partitions, Function<TransactionPartition, Errors> codes) {
+            List<NamedPartition> partitions, Function<NamedPartition, Errors> codes) {
         AddPartitionsToTxnResponseData response = new AddPartitionsToTxnResponseData();
-        for (TransactionPartition partition : partitions) {
-            AddPartitionsToTxnTopicResult topic =
-                    response.resultsByTopicV3AndBelow().find(partition.getTopic());
-            if (topic == null) {
-                topic = new AddPartitionsToTxnTopicResult().setName(partition.getTopic());
-                response.resultsByTopicV3AndBelow().add(topic);
-            }
-            topic.resultsByPartition()
+        Map<String, AddPartitionsToTxnTopicResult> topics = new LinkedHashMap<>();
+        for (NamedPartition partition : partitions) {
+            topics.computeIfAbsent(partition.topic(), name -> new AddPartitionsToTxnTopicResult().setName(name))
+                    .resultsByPartition()
                     .add(new AddPartitionsToTxnPartitionResult()
-                            .setPartitionIndex(partition.getPartition())
+                            .setPartitionIndex(partition.partition())
                             .setPartitionErrorCode(codes.apply(partition).code()));
         }
+        response.resultsByTopicV3AndBelow().addAll(topics.values());
         return response;
     }
 

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka.transaction;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
 
+import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.transaction.TransactionApi;
 import io.millrace.broker.error.ApiError;
@@ -53,16 +54,16 @@ final class TransactionAdminHandlers {
 
     CompletionStage<DescribeProducersResponseData> describeProducers(
             DescribeProducersRequestData data, KafkaRequest request) {
-        List<TransactionPartition> partitions = data.topics().stream()
+        List<NamedPartition> partitions = data.topics().stream()
                 .flatMap(topic ->
-                        topic.partitionIndexes().stream().map(index -> ProducerHandlers.partition(topic.name(), index)))
+                        topic.partitionIndexes().stream().map(index -> new NamedPartition(topic.name(), index)))
                 .distinct()
                 .toList();
         return each(request.context(), partitions.stream(), (key, caller) -> producers(key, caller, request))
                 .thenApply(results -> {
                     Map<String, TopicResponse> topics = new LinkedHashMap<>();
                     for (int i = 0; i < results.size(); i++) {
-                        topics.computeIfAbsent(partitions.get(i).getTopic(), name -> new TopicResponse().setName(name))
+                        topics.computeIfAbsent(partitions.get(i).topic(), name -> new TopicResponse().setName(name))
                                 .partitions()
                                 .add(results.get(i));
                     }
@@ -71,11 +72,11 @@ final class TransactionAdminHandlers {
     }
 
     private CompletionStage<PartitionResponse> producers(
-            TransactionPartition partition, RequestContext caller, KafkaRequest request) {
-        PartitionResponse result = new PartitionResponse().setPartitionIndex(partition.getPartition());
+            NamedPartition partition, RequestContext caller, KafkaRequest request) {
+        PartitionResponse result = new PartitionResponse().setPartitionIndex(partition.partition());
         return call(
                 request,
-                () -> api.describeProducers(partition.getTopic(), partition.getPartition(), caller),
+                () -> api.describeProducers(partition.topic(), partition.partition(), caller),
                 producers -> result.setActiveProducers(producers.stream()
                         .map(producer -> new ProducerState()
                                 .setProducerId(producer.producerId())
@@ -120,12 +121,13 @@ final class TransactionAdminHandlers {
                         UNFINISHED.contains(transaction.getState())
                                 ? System.currentTimeMillis() - transaction.getOpenMillis()
                                 : ABSENT);
+        Map<String, TopicData> topics = new LinkedHashMap<>();
         for (TransactionPartition partition : transaction.getPartitionsList()) {
-            if (result.topics().find(partition.getTopic()) == null) {
-                result.topics().add(new TopicData().setTopic(partition.getTopic()));
-            }
-            result.topics().find(partition.getTopic()).partitions().add(partition.getPartition());
+            topics.computeIfAbsent(partition.getTopic(), name -> new TopicData().setTopic(name))
+                    .partitions()
+                    .add(partition.getPartition());
         }
+        result.topics().addAll(topics.values());
         return result;
     }
 
