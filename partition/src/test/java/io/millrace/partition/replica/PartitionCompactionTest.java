@@ -52,8 +52,9 @@ class PartitionCompactionTest {
     private final Path directory;
     private final TestProbe<PartitionReply> replies = KIT.createTestProbe();
     private final AtomicLong now = new AtomicLong(10_000);
+    private final AtomicLong spareBytes = new AtomicLong(1 << 30);
     private final CompactionScheduler scheduler =
-            new CompactionScheduler(new CompactionScheduler.Settings(1_024, 1 << 30), () -> 1 << 30, now::get);
+            new CompactionScheduler(new CompactionScheduler.Settings(1_024, 1 << 30), spareBytes::get, now::get);
 
     PartitionCompactionTest(@TempDir Path directory) {
         this.directory = directory;
@@ -326,6 +327,21 @@ class PartitionCompactionTest {
             replies.expectMessageClass(PartitionReply.ReplicaFailed.class, ReplicaGroup.TIMEOUT);
             replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(read(group, follower, 0))
                     .containsExactly("1:a=2"));
+        }
+    }
+
+    @Test
+    void failingRoundIsReportedUntilOneSucceeds() {
+        try (ReplicaGroup group = group(1)) {
+            spareBytes.set(0);
+            write(group, group.awaitLeader(0), "a=1", "a=2");
+            checkUntil(group, 1, () -> {
+                group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
+                assertThat(scheduler.failingReplicas().get(group.id(1))).contains("disk-reserve");
+            });
+
+            spareBytes.set(1 << 30);
+            checkUntil(group, 1, () -> assertThat(scheduler.failingReplicas()).isEmpty());
         }
     }
 }

@@ -2,11 +2,14 @@ package io.millrace.partition.replica.compaction;
 
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -54,6 +57,8 @@ public final class CompactionScheduler {
     private final LongAdder rounds = new LongAdder();
     private final LongAdder bytes = new LongAdder();
     private final LongAdder failures = new LongAdder();
+    /** Each running replica maintains its own entry. */
+    final Map<ReplicaId, String> errors = new ConcurrentHashMap<>();
 
     /**
      * @param spareBytes the disk space that a round may use
@@ -128,6 +133,11 @@ public final class CompactionScheduler {
     /** Returns the number of rounds that failed or were skipped for lack of disk space. */
     public long failures() {
         return failures.sum();
+    }
+
+    /** Returns the error of each replica whose latest round has failed. */
+    public Map<ReplicaId, String> failingReplicas() {
+        return Map.copyOf(errors);
     }
 
     private final class Throttle implements LogCleaner.Control {

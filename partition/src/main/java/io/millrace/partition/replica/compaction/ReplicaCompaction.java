@@ -116,7 +116,7 @@ public final class ReplicaCompaction {
                             stableOffset,
                             transactions.aborted(startOffset, stableOffset),
                             check.nowMillis()))
-                    .ifPresent(plan -> await(check.scheduler().clean(log, plan)));
+                    .ifPresentOrElse(plan -> await(check.scheduler().clean(log, plan)), () -> publishError(null));
         }
     }
 
@@ -144,6 +144,7 @@ public final class ReplicaCompaction {
         boolean wasCancelled = work != null && work.isCancelled();
         work = null;
         Throwable failure = finished.failure();
+        publishError(wasCancelled ? null : failure);
         if (finished.changed() && lastCheck != null) {
             onCheck(lastCheck);
         } else if (failure != null && !wasCancelled) {
@@ -154,8 +155,18 @@ public final class ReplicaCompaction {
 
     /** Cancels the queued or running round. Call this when the policy changes or the replica stops. */
     public void cancel() {
+        publishError(null);
         if (work != null) {
             work.cancel(false);
+        }
+    }
+
+    private void publishError(@Nullable Throwable failure) {
+        if (lastCheck != null) {
+            lastCheck
+                    .scheduler()
+                    .errors
+                    .compute(replica.id(), (id, before) -> failure == null ? null : failure.toString());
         }
     }
 }
