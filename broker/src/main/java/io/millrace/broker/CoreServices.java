@@ -5,7 +5,6 @@ import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import io.micrometer.core.instrument.Counter;
 import io.millrace.broker.cluster.controller.LoadReporter;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.cluster.membership.ControllerProxy;
@@ -17,7 +16,6 @@ import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.route.RouteCoordinator;
 import io.millrace.broker.coordinator.runtime.CoordinatorManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
-import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.broker.coordinator.scheduler.SchedulerCoordinator;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerClock;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerStateMachine;
@@ -47,11 +45,7 @@ import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.LeaderObserved;
 import java.nio.file.Files;
 import java.time.Clock;
-import java.util.EnumMap;
 import java.util.List;
-import java.util.Locale;
-import java.util.Map;
-import java.util.Objects;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -79,6 +73,7 @@ final class CoreServices {
     private final ShareCoordinator shares;
     private final GroupStateMachine.Limits groupLimits;
     private final TransactionCoordinator transactions;
+    private final BackgroundWorkMonitoring backgroundWork;
     private final LocalReplicaHost replicas;
     private final SchedulerCoordinator scheduler;
     private final RouteCoordinator routes = new RouteCoordinator();
@@ -102,6 +97,8 @@ final class CoreServices {
                 settings.groupInitialRebalanceDelay().toMillis());
         this.shares = newShareCoordinator();
         this.transactions = newTransactionCoordinator();
+        this.backgroundWork = new BackgroundWorkMonitoring(
+                resources.metrics(), shared.compaction()::failingReplicas, SharedState::monotonicMillis);
         ActorRef<LeaderObserved> leaderObserver = startCoordinators();
         startDiskMonitors();
         this.replicas = new LocalReplicaHost(
@@ -139,6 +136,10 @@ final class CoreServices {
 
     ShareCoordinator shares() {
         return shares;
+    }
+
+    BackgroundWorkMonitoring backgroundWork() {
+        return backgroundWork;
     }
 
     LedPartitions ledPartitions() {
@@ -203,21 +204,13 @@ final class CoreServices {
 
     /** Returns the actor to which the local replicas report leader changes. */
     private ActorRef<LeaderObserved> startCoordinators() {
-        Map<Unreadable, Counter> unreadable = new EnumMap<>(Unreadable.class);
-        for (Unreadable reason : Unreadable.values()) {
-            unreadable.put(
-                    reason,
-                    resources
-                            .metrics()
-                            .unreadableCoordinatorRecords(reason.name().toLowerCase(Locale.ROOT)));
-        }
         CoordinatorSettings coordinatorSettings = new CoordinatorSettings(
                 shared.metadata(),
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
                 CoordinatorSettings.Limits.withCheckpointBytes(LocalReplicaHost.GROUPS_SEGMENT_BYTES),
                 resources.metrics().capacities(),
-                reason -> Objects.requireNonNull(unreadable.get(reason)).increment());
+                backgroundWork);
         GroupCoordinator groups = new GroupCoordinator(
                 groupLimits, AssignorRegistry.discover(), resources.authorizer(shared.metadata()::current));
         ActorRef<CoordinatorManager.Command> coordinators = context.spawn(

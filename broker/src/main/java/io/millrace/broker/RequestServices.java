@@ -121,6 +121,7 @@ final class RequestServices {
         InternalProducer producer = new InternalProducer(
                 topics::metadata,
                 gateway,
+                shared.leaders(),
                 () -> liveSettings.get().messageBytesMax(),
                 settings.requestBytesMax(),
                 shared.clocks()::latestMillis);
@@ -129,7 +130,9 @@ final class RequestServices {
         connectBackgroundWork(topics::metadata, reader, producer, topicChanges, quotas);
         startOrphanCheck(gateway, transactions, groups);
         PayloadStore payloads = new PayloadStore(topics::metadata, gateway, reader);
-        core.scheduler().connect(new SchedulerEffects(topics::metadata, payloads, producer, topicChanges));
+        core.scheduler()
+                .connect(new SchedulerEffects(
+                        topics::metadata, payloads, producer, topicChanges, core.backgroundWork()));
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
 
@@ -299,6 +302,7 @@ List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::f
                 .filter(CapacityUsage::isLow)
                 .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
                 .toList());
+        checks.add(core.backgroundWork()::findings);
         checks.add(() -> tls.findings(Instant.now()));
         checks.add(() -> core.routes().load().denied().stream()
                 .map(name -> new Finding(Problem.ROUTE_NOT_AUTHORIZED, "route " + name, "its owner lacks a right"))

@@ -141,10 +141,16 @@ class AuthorizationTest {
 
     /** The errors of the authorized requests that cannot succeed with one broker. */
     private static final Map<String, String> ERRORS = Map.of(
-            "TransferLeader", "UNKNOWN_BROKER",
-            "DrainBroker", "UNKNOWN_BROKER",
-            "UnregisterBroker", "UNKNOWN_BROKER",
-            "RemoveVoter", "UNKNOWN_BROKER");
+            "TransferLeader",
+            "UNKNOWN_BROKER",
+            "DrainBroker",
+            "UNKNOWN_BROKER",
+            "UnregisterBroker",
+            "UNKNOWN_BROKER",
+            "SkipStalledWrite",
+            "INVALID_REQUEST",
+            "RemoveVoter",
+            "UNKNOWN_BROKER");
 
     private static TestBroker broker;
     private static Map<String, PermissionsTable.Row> table;

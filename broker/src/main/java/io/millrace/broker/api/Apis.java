@@ -4,6 +4,7 @@ import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterAdminApi;
 import io.millrace.broker.api.admin.ClusterApi;
 import io.millrace.broker.api.admin.RecordDeletion;
+import io.millrace.broker.api.admin.StalledWriteApi;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.fetch.LeaderReadApi;
@@ -82,6 +83,7 @@ public record Apis(
         TransactionApi transactions,
         AdminApi admin,
         ClusterAdminApi clusterAdmin,
+        StalledWriteApi stalledWrites,
         ClusterApi cluster,
         InspectionApi inspection,
         RouteApi routes,
@@ -264,6 +266,7 @@ public record Apis(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
                 admin,
                 clusterAdmin,
+                new StalledWriteApi(access, backend.topics(), backend.gateway(), backend.controllerClient(), timeouts),
                 cluster,
                 inspection,
                 new RouteApi(

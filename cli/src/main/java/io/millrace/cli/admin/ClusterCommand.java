@@ -35,6 +35,7 @@ public final class ClusterCommand extends ClientCommand {
                 .addSubcommand(new ClusterStatusCommand(console))
                 .addSubcommand(VoterCommands.commandLine(console))
                 .addSubcommand(FeaturesCommand.commandLine(console))
+                .addSubcommand(StalledWritesCommand.commandLine(console))
                 .addSubcommand(new RebalanceLeaders(console))
                 .addSubcommand(new RebalanceReplicas(console));
     }

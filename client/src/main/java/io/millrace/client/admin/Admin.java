@@ -317,6 +317,23 @@ public interface Admin {
     boolean upgradeFeatures(int level);
 
     /**
+     * Lists the records of the internal writes whose latest attempt has failed.
+     *
+     * @param topic the topic of the records, or an empty string for all topics
+     * @return the records of all coordinators that responded
+     * @throws MillraceException for a common error
+     */
+    StalledWriteListing listStalledWrites(String topic);
+
+    /**
+     * Gives up one record of a stalled write. An attempt that has already started can still write it.
+     *
+     * @param id an id from {@link #listStalledWrites}
+     * @throws MillraceException INVALID_REQUEST if the record is not stalled or cannot be skipped, or a common error
+     */
+    void skipStalledWrite(String id);
+
+    /**
      * Changes dynamic broker settings at runtime. {@link BrokerConfig.Setting#dynamic} shows which settings are
      * dynamic.
      *

@@ -42,7 +42,7 @@ public record ScheduledMessage(
         CANCELLED,
         /** The message is in {@code <topic>.dlq}, or is being appended to it. */
         DEAD_LETTER,
-        /** The stored record was lost with all of its replicas. */
+        /** The stored record was lost with all of its replicas, or an operator has skipped its stalled write. */
         LOST,
         /** A state of a newer broker that this client does not know. */
         UNKNOWN

@@ -6,6 +6,7 @@ import io.millrace.broker.coordinator.route.state.RouteEffect;
 import io.millrace.broker.coordinator.route.state.RouteRecord;
 import io.millrace.broker.coordinator.route.state.RouteReply;
 import io.millrace.broker.coordinator.route.state.RouteStateMachine;
+import io.millrace.broker.coordinator.route.state.StepResult;
 import io.millrace.broker.coordinator.runtime.CoordinatorJson;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.CoordinatorType;
@@ -93,9 +94,21 @@ public final class RouteCoordinator implements CoordinatorType<RouteCommand, Rou
     @Override
     public CompletionStage<Optional<RouteCommand>> perform(Effect effect) {
         if (effect instanceof RouteEffect.Step step) {
-            return worker.thenCompose(it -> it.perform(step)).thenApply(result -> Optional.of(step.ended(result)));
+            return worker.thenCompose(it -> it.perform(step)).thenApply(result -> {
+                if (step.writesMessages() && result instanceof StepResult.Failed failed) {
+                    throw new IllegalStateException(failed.problem());
+                }
+                return Optional.of(step.ended(result));
+            });
         }
         counts.accumulateAndGet(((RouteEffect.Count) effect).counts(), RouteCounts::plus);
         return CompletableFuture.completedFuture(Optional.empty());
+    }
+
+    @Override
+    public Optional<RouteCommand> failureCommand(Effect effect, Throwable cause) {
+        return effect instanceof RouteEffect.Step step && step.writesMessages()
+                ? Optional.of(step.ended(new StepResult.Failed(String.valueOf(cause.getMessage()))))
+                : Optional.empty();
     }
 }

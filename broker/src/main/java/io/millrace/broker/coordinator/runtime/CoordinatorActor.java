@@ -54,6 +54,8 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private static final int READ_BYTES = 1 << 20;
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
     private static final Duration FAULT_DELAY = Duration.ofSeconds(1);
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(2);
+    private static final int ERROR_CHARS_MAX = 500;
     private static final int LOGGED_PROBLEMS_MAX = 100;
     private static final long EFFECT_WARNING_INTERVAL_MILLIS = 30_000;
 
@@ -63,12 +65,12 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private record WaitExpired(Object waitKey) implements ReplicaMessage {}
 
-    /** The end of an attempt at an effect. The handler runs in the actor. */
+    /** The end of an attempt at an effect, or of its backoff. The handler runs in the actor. */
     private record EffectEnded(Runnable handler) implements ReplicaMessage {}
 
     private enum Timer implements ReplicaMessage {
         LOAD,
-        RETRY_EFFECTS,
+        REPORT_STALLED,
         EXPIRE
     }
 
@@ -171,7 +173,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
                 .onMessage(MetadataChanged.class, message -> guarded(() -> onMetadataChanged(message.state())))
                 .onMessage(WaitExpired.class, message -> guarded(() -> endWait(message.waitKey())))
                 .onMessage(EffectEnded.class, message -> guarded(message.handler()))
-                .onMessageEquals(Timer.RETRY_EFFECTS, () -> guarded(this::retryEffects))
+                .onMessageEquals(Timer.REPORT_STALLED, () -> guarded(this::reportStalled))
                 .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
                 .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
                 .onSignal(PostStop.class, stopped -> onStop())
@@ -241,7 +243,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     }
 
     private void report(Loading load, CoordinatorLog.Problem problem) {
-        settings.onUnreadable().accept(problem.reason());
+        settings.observer().onUnreadable(replica.topic(), replica.partition(), problem.offset(), problem.reason());
         if (++load.problems > LOGGED_PROBLEMS_MAX) {
             return;
         }
@@ -293,6 +295,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         capacityRemovals.clear();
         if (serving != null) {
             type.onUnloaded(serving.machine());
+            settings.observer().onStalled(this, List.of());
             serving = null;
         }
     }
@@ -348,8 +351,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         try {
             call = type.messages().decodeCall(request.request());
         } catch (IllegalArgumentException e) {
-            getContext().getLog().warn("Received a command for {} that this version cannot decode", replica, e);
-            respond(caller, type.rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")));
+            onRuntimeCommand(current, caller, request.request(), e);
             return;
         }
         try {
@@ -369,6 +371,20 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
     }
 
+    private void onRuntimeCommand(Serving<C, R, P> current, Caller caller, Payload request, Exception typeError) {
+        StalledWrites.Command command;
+        try {
+            command = StalledWrites.MESSAGES.decodeCommand(request);
+        } catch (IllegalArgumentException e) {
+            getContext().getLog().warn("Received a command for {} that this version cannot decode", replica, typeError);
+            respond(caller, type.rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")));
+            return;
+        }
+        StalledWrites.Reply reply = stalledWrites(current).handle(command, change -> apply(current, change));
+        reportStalled();
+        respond(caller, StalledWrites.MESSAGES.encodeReply(reply), caller::respond);
+    }
+
     private void apply(Serving<C, R, P> current, StateChange<R, P> change) {
         // Only one key's records are kept together. Those of all keys may exceed the replication message limit.
         Map<String, List<Entry>> byKey = new LinkedHashMap<>();
@@ -380,7 +396,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
         byKey.values().forEach(writes::append);
         if (!change.effects().isEmpty()) {
-            writes.afterCommit(0, () -> current.effects().addAll(change.effects()), failure -> {});
+            writes.afterCommit(0, () -> change.effects().forEach(current.effects()::add), failure -> {});
         }
         for (StateChange.Completion<P> completion : change.completions()) {
             Deferred<P> waiting = removeDeferred(completion.waitKey());
@@ -395,49 +411,70 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private void startEffects() {
         Serving<C, R, P> current = serving;
         if (current != null) {
-            current.effects().start(effect -> getContext()
+            current.effects().start(attempt -> getContext()
                     .pipeToSelf(
-                            type.perform(effect, replica.partition()),
-                            (result, thrown) -> new EffectEnded(() -> onEffectEnded(current, effect, result, thrown))));
+                            type.perform(attempt.effect(), replica.partition()),
+                            (result, thrown) ->
+                                    new EffectEnded(() -> onEffectEnded(current, attempt, result, thrown))));
         }
     }
 
-    private void onEffectEnded(Serving<C, R, P> origin, Effect effect, Optional<C> result, @Nullable Throwable thrown) {
-        if (!origin.equals(serving)) {
-            return;
-        } else if (thrown == null) {
-            origin.effects().onSucceeded();
-            result.ifPresent(command ->
-                    apply(origin, origin.machine().handle(command, nowMillis()).change()));
-            return;
+    private void onEffectEnded(
+            Serving<C, R, P> origin, EffectQueue.Attempt attempt, Optional<C> result, @Nullable Throwable thrown) {
+        if (thrown == null) {
+            origin.effects().onSucceeded(attempt);
+            result.ifPresent(command -> handleResult(origin, command));
+        } else if (origin.equals(serving)) {
+            onEffectFailed(origin, attempt, ApiException.unwrap(thrown));
         }
-        origin.effects().onFailed(effect);
-        if (!timers.isTimerActive(Timer.RETRY_EFFECTS)) {
-            timers.startSingleTimer(Timer.RETRY_EFFECTS, RETRY_DELAY);
+    }
+
+    private void handleResult(Serving<C, R, P> origin, C command) {
+        if (origin.equals(serving)) {
+            apply(origin, origin.machine().handle(command, nowMillis()).change());
+        }
+    }
+
+    private void onEffectFailed(Serving<C, R, P> origin, EffectQueue.Attempt attempt, Throwable cause) {
+        Effect effect = attempt.effect();
+        String error = ClientText.escape(settings.observer().describe(cause), ERROR_CHARS_MAX);
+        EffectQueue.Failure failure = origin.effects().onFailed(attempt, error, nowMillis());
+        Optional<C> command = type.failureCommand(effect, cause);
+        Runnable retry = () -> command.ifPresentOrElse(
+                it -> handleResult(origin, it), () -> origin.effects().add(effect));
+        if (failure.isFirst() && command.isPresent()) {
+            retry.run(); // lets the state machine start the work that waits behind the effect
+        } else {
+            timers.startSingleTimer(new EffectEnded(retry), Duration.ofMillis(failure.backoffMillis(nowMillis())));
+        }
+        if (!timers.isTimerActive(Timer.REPORT_STALLED)) {
+            timers.startTimerWithFixedDelay(Timer.REPORT_STALLED, REPORT_INTERVAL);
         }
         if (nowMillis() >= nextEffectWarningMillis) {
             nextEffectWarningMillis = nowMillis() + EFFECT_WARNING_INTERVAL_MILLIS;
-            getContext()
-                    .getLog()
-                    .warn(
-                            "The coordinator of {} will retry {}: {}",
-                            replica,
-                            ClientText.escape(effect.toString()),
-                            ClientText.escape(ApiException.unwrap(thrown).toString()));
+            String work = ClientText.escape(effect.toString());
+            getContext().getLog().warn("The coordinator of {} will retry {}: {}", replica, work, error);
         }
     }
 
-    private void retryEffects() {
+    private void reportStalled() {
         if (serving != null) {
-            serving.effects().retryFailed();
+            settings.observer().onStalled(this, stalledWrites(serving).report());
         }
+        if (serving == null || serving.effects().failures().isEmpty()) {
+            timers.cancel(Timer.REPORT_STALLED);
+        }
+    }
+
+    private StalledWrites<R, P> stalledWrites(Serving<C, R, P> current) {
+        return new StalledWrites<>(replica, current.machine(), current.effects(), metadata.metadata(), nowMillis());
     }
 
     // Responses.
 
     /** Responds after all pending records are committed, so that no client sees uncommitted state. */
     private void respond(Caller caller, P reply) {
-        respond(caller, reply, caller::respond);
+        respond(caller, type.messages().encodeReply(reply), caller::respond);
     }
 
     /** A deferred command may have taken effect already, so the rejection of a later write does not apply to it. */
@@ -445,12 +482,11 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         Caller caller = waiting.caller();
         respond(
                 caller,
-                reply,
+                type.messages().encodeReply(reply),
                 error -> caller.respond(waiting.repeatable() ? error : PartitionReply.OutcomeUnknown::new));
     }
 
-    private void respond(Caller caller, P reply, Consumer<LongFunction<PartitionReply>> onFailure) {
-        Payload response = type.messages().encodeReply(reply);
+    private void respond(Caller caller, Payload response, Consumer<LongFunction<PartitionReply>> onFailure) {
         writes.afterCommit(
                 response.sizeBytes(),
                 () -> caller.respond(id -> new PartitionReply.Coordinated(id, response)),

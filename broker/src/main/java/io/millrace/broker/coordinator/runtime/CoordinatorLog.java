@@ -64,7 +64,13 @@ final class CoordinatorLog {
         for (RecordBatch batch : slice.batches()) {
             for (StoredRecord record : batch.records()) {
                 if (record.offset() >= from) {
-                    decode(record, codec, onProblem).ifPresent(consumer);
+                    try {
+                        decode(record, codec, onProblem).ifPresent(consumer);
+                    } catch (RuntimeException e) {
+                        // The state may be changed in part, so loading cannot continue.
+                        onProblem.accept(new Problem(record.offset(), "", Unreadable.MALFORMED));
+                        throw e;
+                    }
                 }
             }
             next = Math.max(next, batch.nextOffset());

@@ -2,7 +2,6 @@ package io.millrace.broker.coordinator.runtime;
 
 import io.millrace.broker.capacity.CapacityRegistry;
 import io.millrace.controller.quorum.MetadataView;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
@@ -10,7 +9,6 @@ import java.util.function.LongSupplier;
  *
  * @param monotonicMillis the clock of the state machines
  * @param wallMillis the clock for record timestamps, which are only informational
- * @param onUnreadable receives the reason for each record that cannot be replayed
  */
 public record CoordinatorSettings(
         MetadataView view,
@@ -18,11 +16,13 @@ public record CoordinatorSettings(
         LongSupplier wallMillis,
         Limits limits,
         CapacityRegistry capacities,
-        Consumer<Unreadable> onUnreadable) {
-    /** The reason why a record cannot be replayed. */
+        CoordinatorObserver observer) {
+    /** The reason why a record cannot be used. */
     public enum Unreadable {
         UNKNOWN_TYPE,
-        MALFORMED
+        MALFORMED,
+        /** The payload of a scheduled message is missing or malformed. */
+        LOST_PAYLOAD
     }
 
     /**

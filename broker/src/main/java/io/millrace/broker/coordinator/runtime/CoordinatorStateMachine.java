@@ -47,4 +47,17 @@ public interface CoordinatorStateMachine<C, R, P> {
      * them on top of that state must not change it.
      */
     List<R> snapshot(String key);
+
+    /** Returns whether a record of a failed effect still has to be written. */
+    default boolean isPending(Effect effect, int index) {
+        return true;
+    }
+
+    /**
+     * Gives up a pending record of an effect that {@link Effect#writesMessages}. An attempt may be in flight or may have
+     * succeeded unnoticed, so the other records must keep their write number.
+     */
+    default StateChange<R, P> skip(Effect effect, int index, long nowMillis) {
+        throw new IllegalStateException("cannot skip a record of " + effect);
+    }
 }

@@ -40,6 +40,14 @@ public interface CoordinatorType<C, R, P> {
         return perform(effect);
     }
 
+    /**
+     * Returns the command that reports a failed attempt, if the state machine itself requests the next one. The runtime
+     * handles it after the backoff. Without a command, the runtime repeats the effect.
+     */
+    default Optional<C> failureCommand(Effect effect, Throwable cause) {
+        return Optional.empty();
+    }
+
     /** Called when the runtime discards a state machine that {@link Loader#finish} has returned. */
     default void onUnloaded(CoordinatorStateMachine<C, R, P> machine) {}
 }

@@ -120,11 +120,16 @@ public final class SchedulerCoordinator implements CoordinatorType<SchedulerComm
         return CompletableFuture.completedFuture(Optional.empty());
     }
 
+    @Override
+    public Optional<SchedulerCommand> failureCommand(Effect effect, Throwable cause) {
+        return effect instanceof SchedulerEffect.Write write
+                ? Optional.of(SchedulerEffects.failed(write, cause))
+                : Optional.empty();
+    }
+
     private void report(IndexEntry entry) {
         observer.onFinished(entry.status());
-        if (entry.status() == MessageStatus.LOST) {
-            LOG.error("Scheduled message {} of the topic with id {} has lost its payload", entry.id(), entry.topicId());
-        } else if (entry.status() == MessageStatus.DELIVERED && entry.half().isEmpty()) {
+        if (entry.status() == MessageStatus.DELIVERED && entry.half().isEmpty()) {
             observer.onDelayedDelivery(Math.max(0, clock.lowerMillis() - entry.dueMillis()));
         }
     }

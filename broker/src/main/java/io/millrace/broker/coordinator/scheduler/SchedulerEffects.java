@@ -1,6 +1,8 @@
 package io.millrace.broker.coordinator.scheduler;
 
 import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.coordinator.runtime.CoordinatorObserver;
+import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
 import io.millrace.broker.coordinator.scheduler.state.MessageStatus;
@@ -10,11 +12,11 @@ import io.millrace.broker.coordinator.share.DeadLetterTopics;
 import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.coordinator.transfer.model.WriteResult;
-import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.StoredRecord;
@@ -25,7 +27,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -36,19 +37,20 @@ import org.slf4j.LoggerFactory;
 /** The executor of the scheduler's writes, copies and truncations. Each call is one attempt. Thread-safe. */
 public final class SchedulerEffects {
     private static final Logger LOG = LoggerFactory.getLogger(SchedulerEffects.class);
-    private static final long WARNING_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
     private final Supplier<ClusterMetadata> metadata;
     private final PayloadStore payloads;
     private final InternalProducer producer;
     private final DeadLetterTopics deadLetterTopics;
-    private volatile long nextWarningNanos = System.nanoTime();
+    private final CoordinatorObserver observer;
 
     public SchedulerEffects(
             Supplier<ClusterMetadata> metadata,
             PayloadStore payloads,
             InternalProducer producer,
-            ControllerClient controller) {
+            ControllerClient controller,
+            CoordinatorObserver observer) {
+        this.observer = observer;
         this.metadata = metadata;
         this.payloads = payloads;
         this.producer = producer;
@@ -60,42 +62,51 @@ public final class SchedulerEffects {
             return CompletableFuture.completedFuture(it.entries())
                     .thenCompose(entries -> payloads.read(partition, entries))
                     .thenCompose(records -> write(it, records))
-                    .exceptionally(
-                            thrown -> failed(it, ApiException.unwrap(thrown).toString()))
                     .thenApply(Optional::of);
         } else if (effect instanceof SchedulerEffect.Copy it) {
             return payloads.copy(partition, it.entries())
                     .thenApply(offsets -> Optional.of(new SchedulerCommand.Copied(it.entries(), offsets)));
+        } else if (effect instanceof SchedulerEffect.ReportLost it) {
+            IndexEntry entry = it.entry();
+            LOG.error("Scheduled message {} of the topic with id {} has lost its payload", entry.id(), entry.topicId());
+            observer.onUnreadable(
+                    TopicName.SCHEDULER_PAYLOADS,
+                    partition,
+                    entry.payloadOffset(),
+                    CoordinatorSettings.Unreadable.LOST_PAYLOAD);
+            return CompletableFuture.completedFuture(Optional.empty());
         }
         return payloads.truncate(partition, ((SchedulerEffect.Truncate) effect).offset())
                 .thenApply(done -> Optional.empty());
     }
 
     private CompletionStage<SchedulerCommand> write(SchedulerEffect.Write write, Map<Long, StoredRecord> records) {
-        List<IndexEntry> present = write.entries().stream()
-                .filter(entry -> records.containsKey(entry.id()))
-                .toList();
-        Set<Long> missing = write.entries().stream()
-                .map(IndexEntry::id)
-                .filter(id -> !records.containsKey(id))
+        List<IndexEntry> entries = write.entries();
+        Set<Long> missing = entries.stream()
+                .filter(entry -> !records.containsKey(entry.id()))
+                .map(IndexEntry::payloadOffset)
                 .collect(Collectors.toSet());
-        if (present.isEmpty()) {
+        if (!missing.isEmpty()) {
             return CompletableFuture.completedFuture(new SchedulerCommand.Written(write.number(), Set.of(), missing));
         }
-        IndexEntry first = present.get(0);
+        IndexEntry first = entries.get(0);
         List<StoredRecord> messages =
-                present.stream().map(IndexEntry::id).map(records::get).toList();
+                entries.stream().map(IndexEntry::id).map(records::get).toList();
         WriteId id = new WriteId("scheduler/" + first.topicId(), write.number());
         // The topic's rules are not checked again. They can change, and all attempts must write the same messages.
         CompletionStage<WriteResult> written = first.status().needsDeadLetter()
-                ? writeDeadLetters(id, present, messages)
+                ? writeDeadLetters(id, entries, messages)
                 : producer.write(id, new PartitionKey(first.topicId(), first.partition()), messages);
         return written.thenApply(result -> {
             if (result.status() == WriteResult.Status.TOPIC_DELETED) {
-                return failed(write, "the topic was deleted");
+                throw new IllegalStateException("the topic was deleted");
+            } else if (first.status().needsDeadLetter()
+                    && entries.size() == 1
+                    && !result.rejected().isEmpty()) {
+                throw new DeadLetterRejected(result.reason());
             }
             Set<Long> rejected = result.rejected().keySet().stream()
-                    .map(index -> present.get(index).id())
+                    .map(index -> entries.get(index).id())
                     .collect(Collectors.toSet());
             return new SchedulerCommand.Written(write.number(), rejected, missing);
         });
@@ -134,15 +145,19 @@ public final class SchedulerEffects {
         return new StoredRecord(0, RecordBatch.NO_TIMESTAMP, record.key(), record.value(), headers);
     }
 
-    private SchedulerCommand failed(SchedulerEffect.Write write, String problem) {
-        long nowNanos = System.nanoTime();
-        if (nowNanos - nextWarningNanos >= 0) {
-            nextWarningNanos = nowNanos + WARNING_INTERVAL_NANOS;
-            LOG.warn(
-                    "The scheduler will retry a write for the topic with id {}: {}",
-                    write.entries().get(0).topicId(),
-                    problem);
+    /** A rejected dead letter leaves its write, so that it does not hold back the later ones. */
+    static SchedulerCommand failed(SchedulerEffect.Write write, Throwable cause) {
+        return cause instanceof DeadLetterRejected
+                ? new SchedulerCommand.Written(
+                        write.number(), Set.of(write.entries().get(0).id()), Set.of())
+                : new SchedulerCommand.WriteFailed(write.number());
+    }
+
+    private static final class DeadLetterRejected extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+
+        DeadLetterRejected(String reason) {
+            super(reason);
         }
-        return new SchedulerCommand.WriteFailed(write.number());
     }
 }

@@ -95,6 +95,10 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
     }
 
     private static IndexEntry decodeEntry(StoredSchedulerRecord.Entry it) {
+        if (it.getStatus() == StoredSchedulerRecord.Status.PREPARED
+                && it.getProducerGroup().isEmpty()) {
+            throw new IllegalArgumentException("a half message has no producer group");
+        }
         return new IndexEntry(
                 it.getTopicId(),
                 it.getId(),

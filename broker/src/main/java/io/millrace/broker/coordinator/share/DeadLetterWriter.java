@@ -83,7 +83,8 @@ final class DeadLetterWriter {
         for (ShareEffect.FailedMessage message : effect.messages()) {
             MessageLocation at = message.location();
             if (!records.containsKey(at)) {
-                throw new IllegalStateException(
+                throw new ScopedFailure(
+                        ShareCommand.FailureScope.SOURCE,
                         "cannot read partition " + at.partition().partition() + " of " + topic);
             }
             var headers = new DeadLetterHeaders(
@@ -97,10 +98,31 @@ final class DeadLetterWriter {
         }
         return producer.write(effect.write(), target, letters).thenApply(result -> {
             if (result.status() != WriteResult.Status.WRITTEN) {
-                throw new IllegalStateException("cannot write to " + DeadLetterHeaders.topicOf(topic) + ": "
-                        + result.status() + " " + result.reason());
+                throw new ScopedFailure(
+                        result.rejected().isEmpty()
+                                ? ShareCommand.FailureScope.TARGET
+                                : ShareCommand.FailureScope.RECORD,
+                        "cannot write to " + DeadLetterHeaders.topicOf(topic) + ": " + result.status() + " "
+                                + result.reason());
             }
             return lost;
         });
+    }
+
+    static ShareCommand failed(ShareEffect.WriteDeadLetters effect, Throwable cause) {
+        return new ShareCommand.DeadLettersFailed(
+                effect.group(),
+                effect.id(),
+                cause instanceof ScopedFailure known ? known.scope : ShareCommand.FailureScope.TARGET);
+    }
+
+    private static final class ScopedFailure extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+        final ShareCommand.FailureScope scope;
+
+        ScopedFailure(ShareCommand.FailureScope scope, String message) {
+            super(message);
+            this.scope = scope;
+        }
     }
 }

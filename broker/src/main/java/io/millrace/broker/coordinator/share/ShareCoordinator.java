@@ -127,4 +127,11 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
         counter.accept(count.outcome(), count.messages());
         return CompletableFuture.completedFuture(Optional.empty());
     }
+
+    @Override
+    public Optional<ShareCommand> failureCommand(Effect effect, Throwable cause) {
+        return effect instanceof ShareEffect.WriteDeadLetters write
+                ? Optional.of(DeadLetterWriter.failed(write, cause))
+                : Optional.empty();
+    }
 }

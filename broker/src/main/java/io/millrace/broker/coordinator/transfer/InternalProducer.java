@@ -3,6 +3,8 @@ package io.millrace.broker.coordinator.transfer;
 import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.coordinator.transfer.model.WriteResult;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;
@@ -18,6 +20,7 @@ import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -42,6 +45,7 @@ public final class InternalProducer {
     private final Supplier<ClusterMetadata> metadata;
     private final TopicResolver topics;
     private final PartitionGateway gateway;
+    private final LeaderView leaders;
     private final IntSupplier messageBytesMax;
     private final int batchBytesMax;
     private final LongSupplier wallMillis;
@@ -49,12 +53,14 @@ public final class InternalProducer {
     public InternalProducer(
             Supplier<ClusterMetadata> metadata,
             PartitionGateway gateway,
+            LeaderView leaders,
             IntSupplier messageBytesMax,
             int requestBytesMax,
             LongSupplier wallMillis) {
         this.metadata = metadata;
         this.topics = new TopicResolver(metadata);
         this.gateway = gateway;
+        this.leaders = leaders;
         this.messageBytesMax = messageBytesMax;
         this.batchBytesMax = Math.max(requestBytesMax, WriteId.BATCH_BYTES_MAX) + EXTRA_BYTES;
         this.wallMillis = wallMillis;
@@ -104,6 +110,10 @@ return pool.usage();
         TopicMetadata topic = topics.find(partition.topicId()).orElse(null);
         if (topic == null) {
             return CompletableFuture.completedFuture(WriteResult.TOPIC_DELETED);
+        } else if (leaders.readyLeaderOf(partition).isEmpty()) {
+            // Waiting for a leader would hold memory and slots that the writes to other partitions need.
+            throw new ApiError.NoLeader(topic.name(), partition.partition(), OptionalInt.empty(), Optional.empty())
+                    .asException();
         }
         TopicSettings settings = TopicSettings.of(topic.settings());
         long now = wallMillis.getAsLong();

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.grpc;
 import akka.grpc.javadsl.Metadata;
 import io.millrace.broker.api.admin.AdminApi;
 import io.millrace.broker.api.admin.ClusterAdminApi;
+import io.millrace.broker.api.admin.StalledWriteApi;
 import io.millrace.protocol.v1.AdminServicePowerApi;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
@@ -27,6 +28,8 @@ import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.protocol.v1.ListBrokersResponse;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ListReassignmentsResponse;
+import io.millrace.protocol.v1.ListStalledWritesRequest;
+import io.millrace.protocol.v1.ListStalledWritesResponse;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
 import io.millrace.protocol.v1.ListVotersRequest;
@@ -37,6 +40,8 @@ import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceLeadersResponse;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import io.millrace.protocol.v1.RebalanceReplicasResponse;
+import io.millrace.protocol.v1.SkipStalledWriteRequest;
+import io.millrace.protocol.v1.SkipStalledWriteResponse;
 import io.millrace.protocol.v1.TransferLeaderRequest;
 import io.millrace.protocol.v1.TransferLeaderResponse;
 import io.millrace.protocol.v1.UndrainBrokerRequest;
@@ -51,10 +56,12 @@ import java.util.concurrent.CompletionStage;
 final class AdminGrpcService implements AdminServicePowerApi {
     private final AdminApi api;
     private final ClusterAdminApi cluster;
+    private final StalledWriteApi stalledWrites;
 
-    AdminGrpcService(AdminApi api, ClusterAdminApi cluster) {
+    AdminGrpcService(AdminApi api, ClusterAdminApi cluster, StalledWriteApi stalledWrites) {
         this.api = api;
         this.cluster = cluster;
+        this.stalledWrites = stalledWrites;
     }
 
     @Override
@@ -172,5 +179,17 @@ final class AdminGrpcService implements AdminServicePowerApi {
     public CompletionStage<RebalanceLeadersResponse> rebalanceLeaders(
             RebalanceLeadersRequest request, Metadata metadata) {
         return cluster.rebalanceLeaders(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ListStalledWritesResponse> listStalledWrites(
+            ListStalledWritesRequest request, Metadata metadata) {
+        return stalledWrites.list(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<SkipStalledWriteResponse> skipStalledWrite(
+            SkipStalledWriteRequest request, Metadata metadata) {
+        return stalledWrites.skip(request, CallContexts.of(metadata));
     }
 }

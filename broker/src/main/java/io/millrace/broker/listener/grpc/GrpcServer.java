@@ -113,7 +113,9 @@ public final class GrpcServer implements ClientProtocol {
         methods.addAll(methodsOf(
                 AdminService.description,
                 AdminServicePowerApiHandlerFactory.create(
-                        new AdminGrpcService(apis.admin(), apis.clusterAdmin()), errors, system)));
+                        new AdminGrpcService(apis.admin(), apis.clusterAdmin(), apis.stalledWrites()),
+                        errors,
+                        system)));
         methods.addAll(methodsOf(
                 QueueService.description,
                 QueueServicePowerApiHandlerFactory.create(

@@ -6,6 +6,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The problems that one broker reports.
@@ -81,9 +82,13 @@ public record HealthReport(int brokerId, Instant at, Status status, List<Group> 
     public record Affected(String subject, String detail, Instant since) {
         private static final Pattern PARTITION_OR_REPLICA = Pattern.compile("(\\S+)-\\d+( on broker \\d+)?");
 
+        private static final Pattern WRITE = Pattern.compile("write \\S+ of (\\S+)");
+
         private Optional<String> topic() {
-            Matcher matcher = PARTITION_OR_REPLICA.matcher(subject);
-            return matcher.matches() ? Optional.of(matcher.group(1)) : Optional.empty();
+            return Stream.of(PARTITION_OR_REPLICA.matcher(subject), WRITE.matcher(subject))
+                    .filter(Matcher::matches)
+                    .map(matcher -> matcher.group(1))
+                    .findFirst();
         }
     }
 }

@@ -57,6 +57,15 @@ public enum Problem {
                     + " millrace broker decommission BROKER. A lagging replica catches up automatically. If its lag"
                     + " has not decreased after a few minutes, check its broker's log and look for other problems"
                     + " there, such as DISK_FULL or FAILED_REPLICA."),
+    WRITE_STALLED(
+            Severity.WARNING,
+            "Correct the error; the write is retried automatically. List its records with"
+                    + " millrace cluster stalled-writes, and skip those that can never be written."),
+    UNREADABLE_RECORD(
+            Severity.WARNING,
+            "Find the affected group, route, transactional id or scheduled message in the broker's log, and see"
+                    + " docs/guides/troubleshooting.md. The problem is reported for a day, or until the broker restarts."),
+    COMPACTION_FAILED(Severity.WARNING, "Correct the error. The log grows until a retry succeeds."),
     BROKER_DOWN(
             Severity.WARNING,
             "Restart the broker with its data directory. If that is lost, start it with an empty one;"

@@ -2,6 +2,7 @@ package io.millrace.broker.observability.metrics;
 
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** All metrics of one broker. Thread-safe. */
@@ -106,8 +108,14 @@ public final class BrokerMetrics implements AutoCloseable {
     /** Registers and returns the counter of the coordinator records that cannot be replayed for a reason. */
     public Counter unreadableCoordinatorRecords(String reason) {
         return Counter.builder("millrace.coordinator.unreadable.records")
-                .description("Records that a coordinator could not replay while loading: malformed, or unknown_type.")
+                .description("Records that a coordinator could not read: malformed, unknown_type or lost_payload.")
                 .tag("reason", reason)
+                .register(registry);
+    }
+
+    public void registerStalledWrites(LongSupplier count) {
+        Gauge.builder("millrace.coordinator.stalled.writes", count::getAsLong)
+                .description("Internal writes that have been failing for 30 s, up to 200 per coordinator.")
                 .register(registry);
     }
 

@@ -1787,6 +1787,9 @@ components:
             - REBUILDING_REPLICA
             - RECOVERING_REPLICA
             - UNDER_REPLICATED
+            - WRITE_STALLED
+            - UNREADABLE_RECORD
+            - COMPACTION_FAILED
             - BROKER_DOWN
             - DISK_LOW
             - FILE_DESCRIPTORS_LOW

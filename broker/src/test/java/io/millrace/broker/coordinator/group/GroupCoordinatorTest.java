@@ -104,7 +104,7 @@ class GroupCoordinatorTest {
                         () -> 0,
                         new CoordinatorSettings.Limits(checkpointBytes, 1, 16 << 20, 100),
                         new CapacityRegistry(),
-                        reason -> {}),
+                        (topic, number, offset, reason) -> {}),
                 ready::incrementAndGet));
     }
 

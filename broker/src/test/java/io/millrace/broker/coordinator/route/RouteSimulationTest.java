@@ -34,6 +34,7 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -93,6 +94,8 @@ class RouteSimulationTest {
 
         private static final int RECORDS = 120;
         private static final int DEAD_LETTERS = -1;
+        /** A write with this offset fails until an operator skips the record. */
+        final long unwritable;
 
         final int seed;
         final Bug bug;
@@ -101,10 +104,12 @@ class RouteSimulationTest {
         final Map<Integer, Target> targets = new TreeMap<>();
         final SimulatedNetwork network;
         int targetPartitions = 2;
+        ObjIntConsumer<Effect> operator = (effect, index) -> {};
 
         Run(int seed, Bug bug) {
             this.seed = seed;
             this.bug = bug;
+            this.unwritable = bug == Bug.NONE ? 33 : -1;
             this.network = new SimulatedNetwork(seed);
             this.random = network.random;
             for (int partition = 0; partition < sources.size(); partition++) {
@@ -128,6 +133,7 @@ class RouteSimulationTest {
                     record -> bug == Bug.PROGRESS_NOT_IN_CHECKPOINT && record instanceof RouteRecord.Progress);
             var coordinator =
                     new SimulatedCoordinator<>(network, new RouteCoordinator(), planted, this::start, record -> {});
+            operator = coordinator::skip;
             coordinator.start(
                     new RouteStateMachine()
                             .handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)), 0)
@@ -159,7 +165,7 @@ class RouteSimulationTest {
             }
             List<StoredRecord> expected = sources.stream()
                     .flatMap(List::stream)
-                    .filter(it -> it.key() != null)
+                    .filter(it -> it.key() != null && it.offset() != unwritable)
                     .toList();
             assertThat(targets.values().stream().flatMap(it -> it.records().stream()))
                     .as("copies, seed %d", seed)
@@ -226,7 +232,11 @@ class RouteSimulationTest {
             for (var batch : batches.entrySet()) {
                 WriteId id = batch.getKey() == DEAD_LETTERS ? step.deadLetterWriteId() : step.writeId();
                 Runnable write = () -> write(id, batch.getKey(), batch.getValue());
-                if (network.fault(0.1)) {
+                if (batch.getValue().stream().anyMatch(it -> it.offset() == unwritable)) {
+                    timedOut = true;
+                    network.within(
+                            100, () -> operator.accept(step, step.offsets().indexOf(unwritable)));
+                } else if (network.fault(0.1)) {
                     timedOut = true;
                     network.within(SimulatedNetwork.DELAY_MILLIS_MAX, random.nextBoolean() ? write : () -> {});
                 } else {

@@ -83,7 +83,7 @@ class CoordinatorActorTest {
                 () -> 0,
                 new CoordinatorSettings.Limits(checkpointBytes, 2, 1 << 20, 2),
                 new CapacityRegistry(),
-                unreadable::add);
+                (topic, number, offset, reason) -> unreadable.add(reason));
         coordinator = KIT.spawn(CoordinatorActor.create(
                 TYPE, new ReplicaId(TYPE.topic(), 5, 0, 1), TERM, partition.ref(), settings, () -> {}));
         serveLog();
@@ -436,6 +436,31 @@ class CoordinatorActorTest {
         TYPE.attempts.clear();
         first.result().complete(Optional.empty());
         expectAttempt("k" + (10_000 + EffectQueue.IN_FLIGHT_MAX));
+    }
+
+    @Test
+    void effectWithoutMessagesIsListedButCannotBeSkipped() throws InterruptedException {
+        start();
+        long request = send(new Start("a"));
+        commit(expectWrite());
+        expectResponse(request, "");
+        Attempt attempt = expectAttempt("a");
+        expectIdle();
+        attempt.result().completeExceptionally(new IllegalStateException("a planted failure"));
+
+        assertThat(ask(new StalledWrites.ListStalled("other")).records()).isEmpty();
+        StalledRecord listed =
+                ask(new StalledWrites.ListStalled("topic")).records().get(0);
+        assertThat(listed.error()).contains("a planted failure");
+        assertThat(ask(new StalledWrites.SkipStalled(listed.id())).error().toString())
+                .contains("cannot be skipped");
+    }
+
+    private StalledWrites.Result ask(StalledWrites.Command command) {
+        coordinator.tell(
+                new PartitionCommand.Coordinate(0, StalledWrites.MESSAGES.encodeCommand(command), 0, client.ref()));
+        return (StalledWrites.Result) StalledWrites.MESSAGES.decodeReply(
+                client.expectMessageClass(PartitionReply.Coordinated.class).response());
     }
 
     @Test

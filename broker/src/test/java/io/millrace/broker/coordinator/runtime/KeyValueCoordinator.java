@@ -14,6 +14,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.LongFunction;
 
 /** A minimal coordinator for tests of the runtime: a map of strings. A stored value starts with an equals sign. */
 final class KeyValueCoordinator
@@ -39,7 +40,17 @@ final class KeyValueCoordinator
     /** Stores {@code pending}. The key has an effect, also after loading, until its value changes. */
     record Start(String key) implements Command {}
 
-    record Finish(String key) implements Effect {}
+    record Finish(String key) implements Effect {
+        @Override
+        public int recordCount() {
+            return 1;
+        }
+
+        @Override
+        public Description describe(int index, LongFunction<String> topicNames) {
+            return new Description("finish", "", "topic", key, "");
+        }
+    }
 
     /** An attempt at an effect, which the test completes. */
     record Attempt(Effect effect, CompletableFuture<Optional<Command>> result) {}

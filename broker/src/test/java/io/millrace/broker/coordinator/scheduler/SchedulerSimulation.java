@@ -27,6 +27,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /**
  * A scheduler with virtual time, slow commits, failovers, interrupted checkpoints and late effects of deposed
@@ -42,6 +43,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         EFFECT_BEFORE_COMMIT("duplicate"),
         FORGET_CANCELLATION("cancelled"),
         TRUNCATE_TOO_FAR("lost"),
+        WRITE_WITHOUT_MOVED_PAYLOADS("lost"),
         REVERSE_BATCH("order");
 
         final String violation;
@@ -57,6 +59,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         long earliestMillis;
         boolean half;
         boolean commitSent;
+        boolean unwritable;
         Optional<MessageStatus> decision = Optional.empty();
         Optional<MessageStatus> written = Optional.empty();
     }
@@ -126,7 +129,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
     private static void verify(Sent message) {
         MessageStatus status =
                 message.decision.orElse(message.half ? MessageStatus.UNDECIDED : MessageStatus.DELIVERED);
-        if (status == MessageStatus.CANCELLED) {
+        if (status == MessageStatus.CANCELLED || message.unwritable) {
             assertThat(message.written).as("cancelled").isEmpty();
         } else {
             boolean dead = status.needsDeadLetter() || status == MessageStatus.DEAD_LETTER;
@@ -143,6 +146,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         boolean relative = message.half || random.nextBoolean();
         long delay = message.half ? 200 : random.nextInt(sometimes(10) ? 8_000 : 800);
         message.earliestMillis = relative ? now() + delay : (now() + delay) / 500 * 500;
+        message.unwritable = sent.size() % 20 == 7;
         sent.add(message);
         store(sent.size() - 1, relative, relative ? delay : message.earliestMillis);
     }
@@ -205,14 +209,34 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
             read(it.entries()).forEach((entry, token) -> offsets.put(entry.id(), appendPayload(token)));
             report.accept(new SchedulerCommand.Copied(it.entries(), offsets));
         } else if (effect instanceof SchedulerEffect.Write it) {
-            if (sometimes(6)) {
+            Set<Long> missing = missing(it);
+            if (skipUnwritableLater(it)) {
+                report.accept(new SchedulerCommand.WriteFailed(it.number()));
+            } else if (sometimes(6)) {
                 later(() -> write(it));
                 report.accept(new SchedulerCommand.WriteFailed(it.number()));
             } else {
                 write(it);
-                report.accept(new SchedulerCommand.Written(it.number(), Set.of(), Set.of()));
+                report.accept(new SchedulerCommand.Written(it.number(), Set.of(), missing));
             }
         }
+    }
+
+    private boolean skipUnwritableLater(SchedulerEffect.Write write) {
+        Map<IndexEntry, Integer> unwritable = read(write.entries());
+        unwritable.values().removeIf(token -> !sent.get(token).unwritable);
+        unwritable
+                .keySet()
+                .forEach(entry -> network.within(
+                        800, () -> coordinator.skip(write, write.entries().indexOf(entry))));
+        return !unwritable.isEmpty();
+    }
+
+    private Set<Long> missing(SchedulerEffect.Write write) {
+        return write.entries().stream()
+                .map(IndexEntry::payloadOffset)
+                .filter(offset -> !payloads.containsKey(offset))
+                .collect(Collectors.toSet());
     }
 
     private void write(SchedulerEffect.Write write) {
@@ -220,7 +244,8 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         IndexEntry first = entries.get(0);
         String target = first.topicId() + "/" + (first.status().needsDeadLetter() ? -1 : first.partition());
         long number = bug == Bug.RETRY_WITH_NEW_NUMBER ? ++sequence : write.number();
-        if (number <= lastWrites.getOrDefault(target, 0L)) {
+        if (number <= lastWrites.getOrDefault(target, 0L)
+                || (bug != Bug.WRITE_WITHOUT_MOVED_PAYLOADS && !missing(write).isEmpty())) {
             return;
         }
         lastWrites.put(target, number);

@@ -101,6 +101,38 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     @Test
+    void retriesTakeNoSlotsFromOtherPartitions() {
+        for (int partition = 0; partition < 40; partition++) {
+            store(partition, 0);
+            handle(new SchedulerCommand.WriteFailed(lastWrite().number()));
+        }
+        advance(250);
+        store(99, 0);
+        assertThat(lastWrite().entries().get(0).partition()).isEqualTo(99);
+    }
+
+    @Test
+    void failingWriteDoesNotStopTheTruncationOfPayloads() {
+        store(0, 0);
+        for (int id = 2; id <= 5; id++) {
+            store(0, 100);
+            handle(new SchedulerCommand.Cancel(TOPIC, id));
+        }
+        SchedulerEffect.Write write = lastWrite();
+        assertThat(advance(1_000).effects()).contains(new SchedulerEffect.Copy(write.entries()));
+        handle(new SchedulerCommand.Copied(write.entries(), Map.of(1L, 5L)));
+        assertThat(advance(1_000).effects()).containsExactly(new SchedulerEffect.Truncate(5));
+
+        handle(new SchedulerCommand.Written(write.number(), Set.of(), Set.of(0L)));
+        assertThat(lastWrite().number()).isEqualTo(write.number());
+        assertThat(lastWrite().entries()).extracting(IndexEntry::payloadOffset).containsExactly(5L);
+
+        handle(new SchedulerCommand.Written(write.number(), Set.of(), Set.of(5L)));
+        assertThat(effects)
+                .contains(new SchedulerEffect.ReportLost(lastWrite().entries().get(0)));
+    }
+
+    @Test
     void messagesAreDeletedWithTheirTopicButNotByStaleMetadata() {
         store(0, 0);
         store(0, 100);

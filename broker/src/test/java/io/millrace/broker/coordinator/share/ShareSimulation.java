@@ -16,8 +16,10 @@ import io.millrace.broker.coordinator.simulation.SimulatedCoordinator;
 import io.millrace.broker.coordinator.simulation.SimulatedNetwork;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 
@@ -40,6 +42,7 @@ final class ShareSimulation {
         DOES_NOT_STORE_ACKNOWLEDGEMENTS,
         DOES_NOT_STORE_WRITE_NUMBERS,
         OMITS_MESSAGES_FROM_CHECKPOINTS,
+        OVERTAKES_WITH_THE_SAME_PRODUCER_ID,
         IGNORES_KEYS
     }
 
@@ -79,7 +82,7 @@ final class ShareSimulation {
     private final Bug bug;
     private final boolean ordered;
     private final List<List<History>> partitions = List.of(new ArrayList<>(), new ArrayList<>());
-    private long lastWriteNumber = -1;
+    private final Map<Long, Short> epochsByProducer = new HashMap<>();
 
     ShareSimulation(long seed, Bug bug) {
         this.bug = bug;
@@ -215,7 +218,7 @@ final class ShareSimulation {
                     },
                     done);
         } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
-            network.<ShareCommand>callUntilDone(respond -> respond.accept(append(write)), done);
+            network.<ShareCommand>callUntilDone(respond -> respond.accept(attempt(write)), done);
         }
     }
 
@@ -229,12 +232,45 @@ final class ShareSimulation {
         return new ShareCommand.Scanned(GROUP, scan.id(), found, from + found.size(), 0);
     }
 
-    /** Models the partition, which ignores a write unless its number is higher than all earlier ones. */
+    /** A write with an unwritable message always fails, whether or not it has appended the others. */
+    private ShareCommand attempt(ShareEffect.WriteDeadLetters write) {
+        boolean fails = network.fault(0.2);
+        for (int i = 0; i < write.recordCount(); i++) {
+            int index = i;
+            History message = historyOf(write.messages().get(i).location());
+            if (isUnwritable(message)) {
+                fails = true;
+                network.within(1_500, () -> {
+                    message.processed = true;
+                    coordinator.skip(write, index);
+                });
+            }
+        }
+        if (!fails) {
+            return append(write);
+        } else if (network.chance(0.1)) {
+            append(write);
+        }
+        return new ShareCommand.DeadLettersFailed(
+                GROUP, write.id(), network.pick(List.of(ShareCommand.FailureScope.values())));
+    }
+
+    private static boolean isUnwritable(History message) {
+        return message.location.offset() % 8 == 0;
+    }
+
+    /** Models the partition, which ignores a write unless its epoch is higher than all earlier ones of its producer. */
     private ShareCommand append(ShareEffect.WriteDeadLetters write) {
-        if (write.write().number() > lastWriteNumber) {
-            lastWriteNumber = write.write().number();
+        long producer = bug == Bug.OVERTAKES_WITH_THE_SAME_PRODUCER_ID
+                ? 0
+                : write.write().producerId();
+        if (write.write().epoch() > epochsByProducer.getOrDefault(producer, (short) -1)) {
+            epochsByProducer.put(producer, write.write().epoch());
             for (ShareEffect.FailedMessage failed : write.messages()) {
                 History message = historyOf(failed.location());
+                if (isUnwritable(message)) {
+                    continue;
+                }
                 check(
                         !message.deadLettered && !message.acknowledged,
                         message,

@@ -240,4 +240,12 @@ public final class SimulatedCoordinator<C, R, P> {
                 .handle(command, network.nowMillis())
                 .reply();
     }
+
+    /** Skips a record of a failed effect as an operator does, unless it is finished or no coordinator is loaded. */
+    public void skip(Effect effect, int index) {
+        Leader target = leader;
+        if (target != null && target.machine.isPending(effect, index)) {
+            apply(target, target.machine.skip(effect, index, network.nowMillis()));
+        }
+    }
 }

@@ -11,6 +11,7 @@ import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
+import io.millrace.client.admin.StalledWriteListing;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.HostPort;
 import io.millrace.protocol.TopicPartition;
@@ -22,6 +23,7 @@ import io.millrace.protocol.v1.DescribeGroupResponse;
 import io.millrace.protocol.v1.GetHealthResponse;
 import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.GroupState;
+import io.millrace.protocol.v1.ListStalledWritesResponse;
 import io.millrace.protocol.v1.ListVotersResponse;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.PartitionState;
@@ -31,6 +33,7 @@ import io.millrace.protocol.v1.RebalanceReplicasResponse;
 import io.millrace.protocol.v1.ReplicaLoad;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.TopicPartitions;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -299,5 +302,21 @@ final class AdminResponses {
                 .flatMap(topic ->
                         topic.getPartitionsList().stream().map(number -> new TopicPartition(topic.getTopic(), number)))
                 .toList();
+    }
+
+    static StalledWriteListing stalledWrites(ListStalledWritesResponse response) {
+        return new StalledWriteListing(
+                response.getWritesList().stream()
+                        .map(it -> new StalledWriteListing.StalledWrite(
+                                it.getId(),
+                                it.getKind(),
+                                it.getOwner(),
+                                it.getSource(),
+                                it.getTarget(),
+                                Duration.ofMillis(it.getFailingMillis()),
+                                it.getError(),
+                                it.getSkippable()))
+                        .toList(),
+                response.getUnavailableCoordinators());
     }
 }

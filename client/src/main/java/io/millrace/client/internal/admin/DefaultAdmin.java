@@ -17,6 +17,7 @@ import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
+import io.millrace.client.admin.StalledWriteListing;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TransactionDescription;
@@ -55,6 +56,7 @@ import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
+import io.millrace.protocol.v1.ListStalledWritesRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTransactionsRequest;
 import io.millrace.protocol.v1.ListVotersRequest;
@@ -64,6 +66,7 @@ import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.SkipStalledWriteRequest;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.protocol.v1.TopicReplication;
@@ -271,6 +274,19 @@ public final class DefaultAdmin implements Admin {
         UnregisterBrokerRequest request =
                 UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
         Futures.await(sendChange(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
+    }
+
+    @Override
+    public StalledWriteListing listStalledWrites(String topic) {
+        var request = ListStalledWritesRequest.newBuilder().setTopic(topic).build();
+        return AdminResponses.stalledWrites(
+                Futures.await(sendChange(AdminServiceGrpc.getListStalledWritesMethod(), request, true)));
+    }
+
+    @Override
+    public void skipStalledWrite(String id) {
+        var request = SkipStalledWriteRequest.newBuilder().setId(id).build();
+        Futures.await(sendChange(AdminServiceGrpc.getSkipStalledWriteMethod(), request));
     }
 
     @Override

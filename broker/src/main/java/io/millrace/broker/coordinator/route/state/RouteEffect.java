@@ -2,6 +2,10 @@ package io.millrace.broker.coordinator.route.state;
 
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
+import io.millrace.protocol.TopicName;
+import java.util.List;
+import java.util.function.LongFunction;
+import java.util.stream.Stream;
 
 /** The work that the route state machine requests. */
 public sealed interface RouteEffect extends Effect {
@@ -27,6 +31,38 @@ public sealed interface RouteEffect extends Effect {
 
         public RouteCommand ended(StepResult result) {
             return new RouteCommand.StepEnded(route, progress.partition(), result);
+        }
+
+        @Override
+        public Object retryKey() {
+            return List.of(kind, writeId());
+        }
+
+        @Override
+        public int recordCount() {
+            return writesMessages() ? progress.pending().size() : 0;
+        }
+
+        @Override
+        public boolean writesMessages() {
+            return kind == Kind.COPY;
+        }
+
+        @Override
+        public Description describe(int index, LongFunction<String> topicNames) {
+            long offset = offsets().get(index);
+            String source = route.source() + "-" + progress.partition() + "@" + offset;
+            String target = progress.rejections().containsKey(offset)
+                    ? route.source() + TopicName.DEAD_LETTER_SUFFIX
+                    : route.target();
+            return new Description("route", route.name(), route.source(), source, target);
+        }
+
+        /** Returns the offsets by record index. Dead letters come first, because they can fail on their own. */
+        public List<Long> offsets() {
+            return Stream.concat(progress.rejections().keySet().stream(), progress.pending().stream())
+                    .distinct()
+                    .toList();
         }
     }
 

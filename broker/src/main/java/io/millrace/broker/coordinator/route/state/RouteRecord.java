@@ -43,6 +43,16 @@ public sealed interface RouteRecord {
             return new Progress(name, partition, offset, 0, List.of(), Map.of(), 0, RouteCounts.NONE);
         }
 
+        /** Returns the same write without one record, which counts as rejected. */
+        Progress skipping(long offset) {
+            List<Long> rest = pending.stream().filter(it -> it != offset).toList();
+            String reason = "an operator skipped offset " + offset + " of partition " + partition;
+            RouteCounts total = counts.plus(new RouteCounts(0, 0, 1, 0, reason));
+            Map<Long, String> letters = new TreeMap<>(rejections);
+            letters.remove(offset);
+            return new Progress(name, partition, nextOffset, writeNumber, rest, letters, targetPartitions, total);
+        }
+
         /** Returns the first offset that is not fully processed. */
         long position() {
             return pending.isEmpty() ? nextOffset : pending.get(0);

@@ -374,6 +374,30 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
     }
 
     @Override
+    public boolean isPending(Effect effect, int index) {
+        return progressWith((RouteEffect.Step) effect, index).isPresent();
+    }
+
+    @Override
+    public StateChange<RouteRecord, RouteReply> skip(Effect effect, int index, long nowMillis) {
+        RouteEffect.Step step = (RouteEffect.Step) effect;
+        append(progressWith(step, index).orElseThrow().skipping(step.offsets().get(index)));
+        return takeChange(nowMillis);
+    }
+
+    /** Returns the current progress of a step's partition, if one of the step's records is still pending. */
+    private Optional<RouteRecord.Progress> progressWith(RouteEffect.Step step, int index) {
+        return Optional.ofNullable(routes.get(step.route().name()))
+                .filter(route -> !route.hasFailed()
+                        && route.definition.id().equals(step.route().id()))
+                .map(route -> route.tasks.get(step.progress().partition()))
+                .map(task -> task.progress)
+                .filter(it -> it.writeNumber() == step.progress().writeNumber()
+                        && !it.pending().isEmpty())
+                .filter(it -> it.pending().contains(step.offsets().get(index)));
+    }
+
+    @Override
     public Optional<String> keyAfter(String key) {
         return Optional.ofNullable(routes.higherKey(key));
     }

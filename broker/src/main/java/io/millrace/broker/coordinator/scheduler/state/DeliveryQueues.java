@@ -4,16 +4,18 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 
 /**
  * The messages that wait to be written, in one queue per target partition and one per dead-letter topic. A queue has
- * at most one unfinished write. A failed attempt frees its slot, so an unavailable partition does not stop the others.
+ * at most one unfinished write. A retry takes no slot, so an unavailable partition does not stop the others.
  * Times are cluster times. Not thread-safe.
  */
 final class DeliveryQueues {
@@ -42,6 +44,9 @@ final class DeliveryQueues {
     private final NavigableSet<TargetQueue> idle = new TreeSet<>(
             Comparator.<TargetQueue>comparingLong(queue -> queue.readyMillis).thenComparing(queue -> queue.target));
     private final Map<Long, List<IndexEntry>> attempts = new HashMap<>();
+    /** The attempts that are not retries. The runtime limits the retries. */
+    private final Set<Long> slots = new HashSet<>();
+
     private long attemptBytes;
 
     void add(IndexEntry entry) {
@@ -54,7 +59,7 @@ final class DeliveryQueues {
 
     /** Returns when the next attempt can start, or {@code Long.MAX_VALUE}. */
     long nextMillis() {
-        boolean full = attempts.size() >= ATTEMPTS_MAX || attemptBytes >= ATTEMPT_BYTES_MAX;
+        boolean full = slots.size() >= ATTEMPTS_MAX || attemptBytes >= ATTEMPT_BYTES_MAX;
         return full || idle.isEmpty() ? Long.MAX_VALUE : idle.first().readyMillis;
     }
 
@@ -69,14 +74,21 @@ final class DeliveryQueues {
 
     void startAttempt(SchedulerEffect.Write write) {
         attempts.put(write.number(), write.entries());
-        attemptBytes += Batches.sizeBytes(write.entries());
-        update(write.entries().get(0), queue -> queue.inFlight = true);
+        update(write.entries().get(0), queue -> {
+            queue.inFlight = true;
+            if (queue.retryMillis == 0) {
+                slots.add(write.number());
+                attemptBytes += Batches.sizeBytes(write.entries());
+            }
+        });
     }
 
     /** Returns the messages of the write, except deleted ones. Unless they are removed, the write is retried. */
     List<IndexEntry> endAttempt(long number, long retryMillis) {
         List<IndexEntry> entries = Objects.requireNonNull(attempts.remove(number));
-        attemptBytes -= Batches.sizeBytes(entries);
+        if (slots.remove(number)) {
+            attemptBytes -= Batches.sizeBytes(entries);
+        }
         List<IndexEntry> remaining = new ArrayList<>();
         update(entries.get(0), queue -> {
             queue.inFlight = false;
@@ -91,9 +103,11 @@ final class DeliveryQueues {
         TargetQueue queue = queues.computeIfAbsent(new PartitionKey(entry.topicId(), partition), TargetQueue::new);
         idle.remove(queue);
         change.accept(queue);
-        if (queue.waiting.isEmpty() && queue.writing.isEmpty()) {
+        if (queue.inFlight) {
+            return; // also if its messages were skipped, so that the result cannot be taken for that of a later write
+        } else if (queue.waiting.isEmpty() && queue.writing.isEmpty()) {
             queues.remove(queue.target);
-        } else if (!queue.inFlight) {
+        } else {
             queue.readyMillis = queue.writing.isEmpty() ? queue.waiting.first().dueMillis() : queue.retryMillis;
             idle.add(queue);
         }

@@ -9,7 +9,7 @@ package io.millrace.broker.coordinator.scheduler.state;
  *      └── no decision ────────────────▶ UNDECIDED ─┘
  * </pre>
  *
- * Only PENDING and PREPARED can become CANCELLED. A message becomes LOST if its payload is missing.
+ * Only PENDING and PREPARED can become CANCELLED. A message becomes LOST if its payload is missing or it is skipped.
  */
 public enum MessageStatus {
     PENDING,

@@ -71,9 +71,8 @@ final class PayloadSpace {
         }
     }
 
-    /** Returns the payloads to copy next. It stops at one that is in a write, because that one cannot move. */
+    /** Returns the payloads to copy next. */
     List<IndexEntry> nextToCopy() {
-        return Batches.prefix(
-                live, Batches.MESSAGES_MAX, entry -> entry.payloadOffset() < copyBelowOffset && !entry.isInWrite());
+        return Batches.prefix(live, Batches.MESSAGES_MAX, entry -> entry.payloadOffset() < copyBelowOffset);
     }
 }

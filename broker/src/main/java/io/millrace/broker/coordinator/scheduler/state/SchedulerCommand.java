@@ -50,7 +50,12 @@ public sealed interface SchedulerCommand {
 
     record GetLoad() implements SchedulerCommand {}
 
-    /** The result of a write. The messages whose ids are in neither set were written. */
+    /**
+     * The result of a write.
+     *
+     * @param rejected the ids of the messages that were left out
+     * @param missing the offsets of the payloads that were not found; if there are any, the attempt wrote nothing
+     */
     record Written(long number, Set<Long> rejected, Set<Long> missing) implements SchedulerCommand {}
 
     /** The result of a write whose outcome is unknown. */

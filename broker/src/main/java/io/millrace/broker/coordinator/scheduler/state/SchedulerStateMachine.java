@@ -19,8 +19,9 @@ import java.util.function.LongPredicate;
 /**
  * The decisions of one scheduler (decision 052). All records of a decision are committed atomically.
  *
- * <p>A message is assigned to a numbered write before the write starts. From then on it cannot be cancelled and its
- * payload does not move, so every coordinator, including a deposed one, writes the same messages under that number.
+ * <p>A message is assigned to a numbered write before the write starts. From then on it cannot be cancelled. An
+ * attempt that misses a payload writes nothing, because the payload may have moved. Every coordinator, including a
+ * deposed one, therefore writes all unfinished messages of that number.
  */
 public final class SchedulerStateMachine
         implements CoordinatorStateMachine<SchedulerCommand, SchedulerRecord, SchedulerReply> {
@@ -245,8 +246,10 @@ public final class SchedulerStateMachine
         long rank = table.nextNumber();
         for (IndexEntry entry : deliveries.endAttempt(result.number(), 0)) {
             boolean deadLetter = entry.status().needsDeadLetter();
-            if (result.missing().contains(entry.id())) {
-                finish(entry, MessageStatus.LOST, rank);
+            if (!result.missing().isEmpty()) {
+                if (result.missing().contains(entry.payloadOffset())) {
+                    lose(entry);
+                }
             } else if (!result.rejected().contains(entry.id())) {
                 finish(entry, deadLetter ? MessageStatus.DEAD_LETTER : MessageStatus.DELIVERED, rank);
             } else if (deadLetter) {
@@ -262,9 +265,9 @@ public final class SchedulerStateMachine
         for (IndexEntry copied : result.entries()) {
             Long offset = result.offsets().get(copied.id());
             Optional<IndexEntry> movable = table.find(copied.topicId(), copied.id())
-                    .filter(entry -> !entry.status().isFinished() && !entry.isInWrite());
+                    .filter(entry -> !entry.status().isFinished());
             if (offset == null) {
-                movable.ifPresent(entry -> finish(entry, MessageStatus.LOST, table.nextNumber()));
+                movable.ifPresent(this::lose);
             } else if (movable.isPresent() && payloads.isRetained(offset)) {
                 payloads.discard(copied.payloadOffset(), copied.sizeBytes());
                 replace(movable.get(), movable.get().movedTo(offset));
@@ -272,6 +275,28 @@ public final class SchedulerStateMachine
                 payloads.discard(offset, copied.sizeBytes());
             }
         }
+    }
+
+    private void lose(IndexEntry entry) {
+        effects.add(new SchedulerEffect.ReportLost(entry));
+        finish(entry, MessageStatus.LOST, table.nextNumber());
+    }
+
+    @Override
+    public boolean isPending(Effect effect, int index) {
+        return !(effect instanceof SchedulerEffect.Write write)
+                || unfinished(write, index).isPresent();
+    }
+
+    @Override
+    public StateChange<SchedulerRecord, SchedulerReply> skip(Effect effect, int index, long nowMillis) {
+        finish(unfinished((SchedulerEffect.Write) effect, index).orElseThrow(), MessageStatus.LOST, table.nextNumber());
+        return expire(nowMillis);
+    }
+
+    private Optional<IndexEntry> unfinished(SchedulerEffect.Write write, int index) {
+        IndexEntry entry = write.entries().get(index);
+        return table.find(entry.topicId(), entry.id()).filter(it -> !it.status().isFinished());
     }
 
     // Metadata and time.

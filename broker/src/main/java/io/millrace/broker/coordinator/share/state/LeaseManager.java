@@ -147,7 +147,7 @@ final class LeaseManager {
         MessageIndex index = state.index();
         return Math.min(
                 breaker.allowance(),
-                context.limits.inFlightMax() - index.leased().size() - index.failedCount());
+                context.limits.inFlightMax() - index.leased().size() - index.deadLetterBacklog());
     }
 
     /** Ends the wait of at most one member per deliverable message. */

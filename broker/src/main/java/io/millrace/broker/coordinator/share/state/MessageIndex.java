@@ -27,11 +27,13 @@ final class MessageIndex {
 
     // The maps have no empty values.
     final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> deliverable = new TreeMap<>();
-    final NavigableMap<Long, NavigableSet<TrackedMessage>> failedByTopic = new TreeMap<>();
-    final NavigableMap<Long, NavigableSet<TrackedMessage>> writingByTopic = new TreeMap<>();
+    final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> failedBySource = new TreeMap<>();
+    final NavigableMap<Long, NavigableSet<TrackedMessage>> writingByNumber = new TreeMap<>();
     final NavigableSet<TrackedMessage> timers =
             new TreeSet<>(Comparator.<TrackedMessage>comparingLong(message -> message.dueMillis)
                     .thenComparingLong(TrackedMessage::sequence));
+
+    boolean deadLettersFailing;
 
     private final Map<LeaseKey, TrackedMessage> leases = new LinkedHashMap<>();
     private final Map<Long, ArrayDeque<TrackedMessage>> byKey = new HashMap<>();
@@ -55,8 +57,11 @@ final class MessageIndex {
         return sameKey == null ? message : sameKey.getFirst();
     }
 
-    int failedCount() {
-        return failedByTopic.values().stream().mapToInt(Set::size).sum();
+    /** Returns the dead letters that slow the group down. None do while a write fails, because the group would stop. */
+    int deadLetterBacklog() {
+        return deadLettersFailing
+                ? 0
+                : failedBySource.values().stream().mapToInt(Set::size).sum();
     }
 
     /** Adds a message with a higher sequence than all others. */
@@ -99,8 +104,8 @@ final class MessageIndex {
                 schedule(message, nowMillis + message.delivery.getLeaseMillis());
             }
             case DELAYED -> schedule(message, Math.min(expiryMillis, message.delivery.getRetryAtMillis()));
-            case FAILED -> put(failedByTopic, message.stored.getTopicId(), message);
-            case WRITING -> put(writingByTopic, message.stored.getTopicId(), message);
+            case FAILED -> put(failedBySource, message.source(), message);
+            case WRITING -> put(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
         }
     }
@@ -110,8 +115,8 @@ final class MessageIndex {
         switch (message.status()) {
             case AVAILABLE -> remove(deliverable, message.partition(), message);
             case LEASED -> leases.remove(new LeaseKey(message.partition(), message.stored.getOffset()));
-            case FAILED -> remove(failedByTopic, message.stored.getTopicId(), message);
-            case WRITING -> remove(writingByTopic, message.stored.getTopicId(), message);
+            case FAILED -> remove(failedBySource, message.source(), message);
+            case WRITING -> remove(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}
         }
     }

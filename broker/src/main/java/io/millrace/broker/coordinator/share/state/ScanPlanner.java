@@ -131,7 +131,7 @@ final class ScanPlanner {
         int stock = Math.max(1, context.limits.readAhead() / Math.max(1, state.cursors.size()));
         // A nearly full group would read a whole batch for each message that it finishes.
         boolean hasCapacity = capacity() * 2 >= context.limits.groupTrackedMin()
-                && state.index().failedCount() < context.limits.inFlightMax() / 4;
+                && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
         state.cursors.forEach((key, cursor) -> {
             if (!scanning.contains(key)
                     && context.scansInFlight < SCANS_MAX

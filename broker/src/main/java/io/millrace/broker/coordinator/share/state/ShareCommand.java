@@ -137,6 +137,16 @@ public sealed interface ShareCommand {
      */
     record DeadLettersWritten(String group, long effectId, Set<MessageLocation> lost) implements ShareCommand {}
 
+    /** What has made a write of dead letters fail: the dead-letter topic, the source partition or a record. */
+    enum FailureScope {
+        TARGET,
+        SOURCE,
+        RECORD
+    }
+
+    /** The result of an attempt at writing dead letters that must be repeated. */
+    record DeadLettersFailed(String group, long effectId, FailureScope scope) implements ShareCommand {}
+
     /** Reads the settings, the cursors and one page of unfinished messages for a backup. */
     record Export(String group, long afterSequence) implements ShareCommand {}
 

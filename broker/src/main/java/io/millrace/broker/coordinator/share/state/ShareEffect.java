@@ -4,7 +4,9 @@ import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.RunAs;
+import io.millrace.protocol.TopicName;
 import java.util.List;
+import java.util.function.LongFunction;
 
 /** Work that a share coordinator does on other partitions. */
 public sealed interface ShareEffect extends Effect {
@@ -30,7 +32,18 @@ public sealed interface ShareEffect extends Effect {
             long waitMillis,
             RunAs runAs,
             boolean unattended)
-            implements ShareEffect {}
+            implements ShareEffect {
+        @Override
+        public int recordCount() {
+            return redrivenTopicId == 0 ? 0 : 1;
+        }
+
+        @Override
+        public Description describe(int index, LongFunction<String> topicNames) {
+            String topic = topicNames.apply(partition.topicId());
+            return new Description("redrive", group, topic, topic + "-0@" + offset, "group " + group);
+        }
+    }
 
     record FailedMessage(MessageLocation location, int retryCount, String reason) {}
 
@@ -47,6 +60,29 @@ public sealed interface ShareEffect extends Effect {
         @Override
         public String toString() {
             return "writing " + messages.size() + " dead letters of group " + group;
+        }
+
+        @Override
+        public Object retryKey() {
+            return write;
+        }
+
+        @Override
+        public int recordCount() {
+            return messages.size();
+        }
+
+        @Override
+        public boolean writesMessages() {
+            return true;
+        }
+
+        @Override
+        public Description describe(int index, LongFunction<String> topicNames) {
+            String topic = topicNames.apply(topicId);
+            MessageLocation at = messages.get(index).location();
+            String source = topic + "-" + at.partition().partition() + "@" + at.offset();
+            return new Description("dead-letter", group, topic, source, topic + TopicName.DEAD_LETTER_SUFFIX);
         }
     }
 

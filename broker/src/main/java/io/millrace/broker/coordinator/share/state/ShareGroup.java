@@ -42,7 +42,7 @@ final class ShareGroup {
     private final CircuitBreaker breaker;
     private final LeaseManager leases;
     private final ScanPlanner scans;
-    private final DeadLetterPlanner deadLetters;
+    final DeadLetterPlanner deadLetters;
     private final NavigableMap<String, Session> members = new TreeMap<>();
     /** The members whose heartbeats wait for start offsets. */
     private final NavigableSet<String> joining = new TreeSet<>();
@@ -89,6 +89,8 @@ final class ShareGroup {
             checkAtMillis = Math.min(checkAtMillis, context.nowMillis + POSTPONE_MILLIS);
         } else if (command instanceof ShareCommand.DeadLettersWritten written) {
             deadLetters.onWritten(written);
+        } else if (command instanceof ShareCommand.DeadLettersFailed failed) {
+            deadLetters.onFailed(failed);
         } else if (command instanceof ShareCommand.Leave leave) {
             members.remove(leave.memberId());
             leases.leave(leave.memberId());

@@ -4,11 +4,13 @@ import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.Decision;
+import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
@@ -167,6 +169,25 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
                 group.advance();
             }
         }
+        return takeChange();
+    }
+
+    @Override
+    public boolean isPending(Effect effect, int index) {
+        if (effect instanceof ShareEffect.WriteDeadLetters write) {
+            ShareGroup group = groups.get(write.group());
+            return group != null && group.deadLetters.find(write, index).isPresent();
+        }
+        return true;
+    }
+
+    @Override
+    public StateChange<ShareRecord, ShareReply> skip(Effect effect, int index, long nowMillis) {
+        context.nowMillis = nowMillis + wallOffsetMillis;
+        ShareEffect.WriteDeadLetters write = (ShareEffect.WriteDeadLetters) effect;
+        ShareGroup group = Objects.requireNonNull(groups.get(write.group()));
+        group.state.finish(List.of(group.deadLetters.find(write, index).orElseThrow()), ShareEffect.Outcome.LOST);
+        group.advance();
         return takeChange();
     }
 

@@ -30,6 +30,13 @@ final class TrackedMessage implements Comparable<TrackedMessage> {
         return new PartitionKey(stored.getTopicId(), stored.getPartition());
     }
 
+    /** Returns the key of the cursor that has found the message. */
+    PartitionKey source() {
+        return location().redriven()
+                ? new PartitionKey(stored.getTopicId(), ScanPlanner.REDRIVE_PARTITION)
+                : partition();
+    }
+
     MessageLocation location() {
         return new MessageLocation(
                 partition(), stored.getOffset(), stored.getDeadLetterTopicId(), stored.getDeadLetterOffset());

@@ -2,8 +2,10 @@ package io.millrace.broker.coordinator.transaction.state;
 
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.TransactionMarker;
 import java.util.Optional;
+import java.util.function.LongFunction;
 
 /** An effect of the transaction coordinator. */
 public sealed interface TransactionEffect extends Effect {
@@ -16,6 +18,17 @@ public sealed interface TransactionEffect extends Effect {
         public Optional<TransactionCommand> result() {
             return written(id, marker, Participants.ofPartition(partition));
         }
+
+        @Override
+        public int recordCount() {
+            return 1;
+        }
+
+        @Override
+        public Description describe(int index, LongFunction<String> topicNames) {
+            String topic = topicNames.apply(partition.topicId());
+            return describeMarker(id, marker, topic, topic + "-" + partition.partition());
+        }
     }
 
     /** Commits or discards a group's pending offsets. */
@@ -23,6 +36,16 @@ public sealed interface TransactionEffect extends Effect {
         @Override
         public Optional<TransactionCommand> result() {
             return written(id, marker, Participants.ofGroup(group));
+        }
+
+        @Override
+        public int recordCount() {
+            return 1;
+        }
+
+        @Override
+        public Description describe(int index, LongFunction<String> topicNames) {
+            return describeMarker(id, marker, TopicName.GROUPS, "group " + group);
         }
     }
 
@@ -37,5 +60,10 @@ public sealed interface TransactionEffect extends Effect {
     private static Optional<TransactionCommand> written(String id, TransactionMarker marker, Participants done) {
         return Optional.of(
                 new TransactionCommand.MarkerWritten(id, marker.producerId(), marker.transactionNumber(), done));
+    }
+
+    private static Description describeMarker(String id, TransactionMarker marker, String topic, String target) {
+        String source = (marker.commit() ? "commit" : "abort") + " of producer " + marker.producerId();
+        return new Description("transaction-marker", id, topic, source, target);
     }
 }

@@ -41,6 +41,11 @@ public record WriteId(String writer, long number) {
         return count == 0 ? this : new WriteId(count + "#" + writer, number);
     }
 
+    /** Returns the lowest higher number with another producer id. A write with it may overtake this one. */
+    public long nextIndependentNumber() {
+        return ((number >> EPOCH_BITS) + 1) << EPOCH_BITS;
+    }
+
     public short epoch() {
         return (short) (number & Short.MAX_VALUE);
     }

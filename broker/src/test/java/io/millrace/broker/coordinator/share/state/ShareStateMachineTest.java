@@ -34,6 +34,10 @@ class ShareStateMachineTest {
     private ShareStateMachine machine = new ShareStateMachine(ShareLimits.DEFAULT, 1);
     private long now = 1;
     private long logStart;
+    /** The attempts at the dead letter of this offset are collected instead of completed. */
+    private long unwritable = -1;
+
+    private final List<ShareEffect.WriteDeadLetters> stalled = new ArrayList<>();
 
     @Test
     void failingMessageBlocksOnlyItsKeyAndMemoryIsBounded() {
@@ -49,6 +53,41 @@ class ShareStateMachineTest {
         assertThat(acquire("b", 10)).containsExactly(0L);
         settle("b", Action.ACKNOWLEDGE, 0);
         assertThat(acquire("b", 10)).containsExactly(1L);
+    }
+
+    @Test
+    void failingDeadLetterTopicDoesNotStopTheQueue() {
+        stallFirstDeadLetter(30_001, ShareCommand.FailureScope.TARGET);
+        for (int i = 0; i < 30; i++) {
+            List<Long> offsets = acquire("a", 1_000);
+            assertThat(offsets).hasSize(1_000);
+            send(new ShareCommand.Settle(
+                    "g", "a", List.of(new ShareCommand.LeaseAction(PARTITION, offsets, Action.REJECT))));
+        }
+        assertThat(deadLetters).isEmpty();
+        assertThat(progress().tracked()).isEqualTo(30_001);
+    }
+
+    @Test
+    void unwritableDeadLetterBlocksOnlyItselfAndStaysSkipped() {
+        stallFirstDeadLetter(2, ShareCommand.FailureScope.RECORD);
+        acquire("a", 1);
+        settle("a", Action.REJECT, 1);
+        assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(1L);
+
+        collect(machine.skip(stalled.get(0), 0, now));
+        failOver();
+        assertThat(machine.isPending(stalled.get(0), 0)).isFalse();
+        assertThat(progress()).isEqualTo(new ShareReply.PartitionProgress(PARTITION, 2, 2, 0, 0, 0, 1, 1));
+    }
+
+    private void stallFirstDeadLetter(int messages, ShareCommand.FailureScope scope) {
+        unwritable = 0;
+        produce(0, messages);
+        join(Map.of());
+        acquire("a", 1);
+        settle("a", Action.REJECT, 0);
+        send(new ShareCommand.DeadLettersFailed("g", stalled.get(0).id(), scope));
     }
 
     @Test
@@ -296,7 +335,10 @@ class ShareStateMachineTest {
         List<Effect> pending = List.copyOf(effects);
         effects.clear();
         for (Effect effect : pending) {
-            if (effect instanceof ShareEffect.WriteDeadLetters write) {
+            if (effect instanceof ShareEffect.WriteDeadLetters write
+                    && write.messages().get(0).location().offset() == unwritable) {
+                stalled.add(write);
+            } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
                 deadLetters.addAll(write.messages());
                 send(new ShareCommand.DeadLettersWritten("g", write.id(), Set.of()));
             } else if (effect instanceof ShareEffect.Scan scan) {

@@ -1,0 +1,93 @@
+package io.millrace.cli.admin;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.StalledWriteListing;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code millrace cluster stalled-writes} command and its subcommand. */
+@Command(
+        name = "stalled-writes",
+        mixinStandardHelpOptions = true,
+        description = "List the records that queues, the scheduler, routes and transactions fail to write.")
+final class StalledWritesCommand extends ClientCommand {
+    @Option(names = "--topic", paramLabel = "TOPIC", description = "List only the records of this topic.")
+    private String topic = "";
+
+    @Option(names = "--json", description = "Print JSON instead of a table.")
+    private boolean json;
+
+    private StalledWritesCommand(Console console) {
+        super(console);
+    }
+
+    static CommandLine commandLine(Console console) {
+        return new CommandLine(new StalledWritesCommand(console)).addSubcommand(new Skip(console));
+    }
+
+    @Override
+    protected void run(MillraceClient client) {
+        StalledWriteListing listing = client.admin().listStalledWrites(topic);
+        console.print(json ? Json.line(out -> write(out, listing)) : table(listing));
+    }
+
+    private static String table(StalledWriteListing listing) {
+        Table table = new Table("ID", "KIND", "OWNER", "RECORD", "TARGET", "SECONDS", "ERROR");
+        for (var it : listing.writes()) {
+            table.row(
+                    it.id(),
+                    it.kind(),
+                    it.owner(),
+                    it.source(),
+                    it.target(),
+                    it.failingFor().toSeconds(),
+                    it.error());
+        }
+        int missing = listing.unavailableCoordinators();
+        return table + (missing == 0 ? "" : "the list is incomplete: " + missing + " coordinators did not respond\n");
+    }
+
+    private static void write(JsonGenerator out, StalledWriteListing listing) throws IOException {
+        out.writeStartObject();
+        Json.writeObjects(out, "writes", listing.writes(), it -> {
+            out.writeStringField("id", it.id());
+            out.writeStringField("kind", it.kind());
+            out.writeStringField("owner", it.owner());
+            out.writeStringField("source", it.source());
+            out.writeStringField("target", it.target());
+            out.writeStringField("error", it.error());
+            out.writeNumberField("failingMillis", it.failingFor().toMillis());
+            out.writeBooleanField("skippable", it.skippable());
+        });
+        out.writeNumberField("unavailableCoordinators", listing.unavailableCoordinators());
+        out.writeEndObject();
+    }
+
+    @Command(name = "skip", mixinStandardHelpOptions = true, description = "Give up records. This cannot be undone.")
+    static final class Skip extends ClientCommand {
+        @Parameters(paramLabel = "ID", arity = "1..*", description = "Ids from the list of stalled writes.")
+        private List<String> ids = new ArrayList<>();
+
+        Skip(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            for (String id : ids) {
+                client.admin().skipStalledWrite(id);
+                console.print("skipped " + id + "\n");
+            }
+        }
+    }
+}
