@@ -4,8 +4,6 @@ import java.util.concurrent.Executor;
 import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.NotUsed;
 import akka.actor.typed.ActorSystem;
-import akka.http.javadsl.Http;
-import akka.http.javadsl.ServerBinding;
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpEntities;
@@ -15,6 +13,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.SslSessionInfo;
 import akka.http.javadsl.model.headers.Connection;
+import akka.http.scaladsl.model.EntityStreamException;
 import akka.japi.function.Function;
 import akka.management.javadsl.AkkaManagement;
 import akka.stream.KillSwitch;
@@ -23,7 +22,6 @@ import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Flow;
 import akka.util.ByteString;
 import com.typesafe.config.Config;
-import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
@@ -34,6 +32,7 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Session;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.Operation;
@@ -148,14 +147,8 @@ public final class ManagementServer {
     }
 
     CompletionStage<InetSocketAddress> bind(HostPort address, Optional<BrokerTls> tls) {
-        if (tls.isPresent()) {
-            return new HttpsTransport(system, tls.get(), this::newConnection, limits.requestInterval(), this::forget)
-                    .bind(address);
-        }
-        return Http.get(system)
-                .newServerAt(address.host(), address.port())
-                .bindFlow(Flow.fromMaterializer((materializer, attributes) -> newPlaintextConnection()))
-                .thenApply(ServerBinding::localAddress);
+        return new HttpTransport(system, tls, this::newConnection, limits.requestInterval(), this::forget)
+                .bind(address);
     }
 
     static RequestContext callerOf(HttpRequest request) {
@@ -187,12 +180,6 @@ public final class ManagementServer {
                 });
     }
 
-    private Flow<HttpRequest, HttpResponse, NotUsed> newPlaintextConnection() {
-        SharedKillSwitch connection = KillSwitches.shared("http-connection");
-        return newConnection(connection)
-                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> forget(connection)));
-    }
-
     private synchronized void markUsed(KillSwitch connection) {
         connections.remove(connection);
         connections.add(connection);
@@ -206,7 +193,7 @@ public final class ManagementServer {
         }
     }
 
-    /** Resets a TLS connection. A regular close would wait forever for a client that does not read. */
+    /** Resets a connection. A regular close would wait forever for a client that does not read. */
     private static void abort(KillSwitch connection) {
         connection.abort(new CancellationException("The connection has exceeded a limit of the HTTP port"));
     }
@@ -222,6 +209,11 @@ public final class ManagementServer {
     }
 
     private CompletionStage<HttpResponse> handle(HttpRequest request) {
+        Optional<HttpHeader> problem = request.getHeader(RequestNormalizer.MALFORMED);
+        if (problem.isPresent()) {
+            return CompletableFuture.completedFuture(
+                    malformed(problem.get().value()).addHeader(Connection.create("close")));
+        }
         Optional<HttpResponse> file = console.find(request);
         if (file.isPresent()) {
             return CompletableFuture.completedFuture(file.get());
@@ -321,6 +313,8 @@ return receiveBody(request).handleAsync((body, thrown) -> thrown == null
         HttpResponse response;
         if (problem instanceof ApiException) {
             response = ErrorResponses.of(problem);
+        } else if (problem instanceof EntityStreamException) {
+            response = malformed("its body is incomplete or has an invalid chunk");
         } else if (problem instanceof TimeoutException) {
             response = ErrorResponses.of(
                     408,
@@ -332,5 +326,10 @@ return receiveBody(request).handleAsync((body, thrown) -> thrown == null
                     413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
         }
         return response.addHeader(Connection.create("close"));
+    }
+
+    private static HttpResponse malformed(String problem) {
+        return ErrorResponses.of(
+                400, "INVALID_REQUEST", "the HTTP request is malformed: " + ClientText.escape(problem));
     }
 }

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 /** The layer below TLS that responds to a plaintext request on the HTTPS port with status 400. One per connection. */
 final class PlaintextDetector {
     /** The content type of the record that starts a TLS handshake (RFC 8446, section 5.1). */
-    private static final byte HANDSHAKE = 0x16;
+    static final byte HANDSHAKE = 0x16;
 
     private static final ByteString RESPONSE = ByteString.fromString(
             """

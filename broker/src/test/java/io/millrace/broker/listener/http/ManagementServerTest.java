@@ -16,6 +16,7 @@ import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.security.tls.TlsFixture;
+import io.millrace.partition.net.ClientText;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetAddress;
@@ -24,16 +25,21 @@ import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import javax.net.SocketFactory;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the checks and limits of the HTTP port over real sockets, with a route that accepts everything. */
 class ManagementServerTest {
@@ -254,5 +260,96 @@ class ManagementServerTest {
         assertThat(files.find(HttpRequest.GET("/console/app.js"))).isPresent();
         assertThat(List.of("/console/missing.js", "/console/..%2FMain.class", "/console/", "/reference.conf"))
                 .noneMatch(path -> files.find(HttpRequest.GET(path)).isPresent());
+    }
+
+    private static List<String> malformedRequests() {
+        String post = "POST /x HTTP/1.1\r\nHost: localhost\r\n";
+        String chunked = post + "Transfer-Encoding: chunked\r\n\r\n";
+        return List.of(
+                post + "Content-Length: 18446744073709551617\r\n\r\nx",
+                post + "Content-Length: 9223372036854775808\r\n\r\nx",
+                post + "Content-Length: +1\r\n\r\nx",
+                post + "Content-Length: -0\r\n\r\n",
+                post + "Content-Length: 1, 1\r\n\r\nx",
+                post + "Content-Length : 1\r\n\r\nx",
+                post + "Content-Length: 1\r\nContent-Length: 1\r\n\r\nx",
+                post + "Content-Length: 1\r\nContent-Length: 2\r\n\r\nx",
+                post + "Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+                post + "Transfer-Encoding: identity\r\n\r\n",
+                post + "Transfer-Encoding: \"chunked\"\r\n\r\n",
+                post + "Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+                post + "X: y\nContent-Length: 1\r\n\r\nx",
+                post + "X: y\rContent-Length: 1\r\n\r\nx",
+                post + "\n",
+                chunked.replace("1.1", "1.0") + "0\r\n\r\n",
+                chunked + "10000000000000001\r\nx\r\n0\r\n\r\n",
+                chunked + "100000001\r\nx\r\n0\r\n\r\n",
+                chunked + "1;a\nx\r\n0\r\n\r\n",
+                chunked + "1\r\nx\n0\r\n\r\n",
+                chunked + "1\r\nxyz\r\n0\r\n\r\n",
+                get("/x", "localhost\r\nSec-WebSocket-Key1: a\r\nSec-WebSocket-Key2: b"));
+    }
+
+    /** Appends a last request, and returns the status of each response until the server closes the connection. */
+    private static String statuses(SocketFactory sockets, int port, String requests) throws IOException {
+        try (Socket socket = sockets.createSocket(InetAddress.getLoopbackAddress(), port)) {
+            socket.setSoTimeout(30_000);
+            String all = requests + get("/last", "localhost\r\nConnection: close");
+            socket.getOutputStream().write(all.getBytes(StandardCharsets.UTF_8));
+            return Pattern.compile("HTTP/1\\.1 (\\d{3})")
+                    .matcher(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                    .results()
+                    .map(match -> match.group(1))
+                    .collect(Collectors.joining(" "));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void requestWithAnAmbiguousEndGets400AndEndsTheConnection(boolean secure, @TempDir Path directory)
+            throws IOException {
+        try (BrokerTls tls = new TlsFixture(directory).open()) {
+            int port = secure ? bind(100, LONG, LONG, Optional.of(tls)) : PORT;
+            SocketFactory sockets = secure ? tls.peerSocketFactory() : SocketFactory.getDefault();
+            String valid = post(3, 3) + "POST /x HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: Chunked\r\n\r\n"
+                    + "A;b=c\r\n0123456789\r\n0\r\nTrailing: header\r\n\r\n";
+            assertThat(statuses(sockets, port, valid)).isEqualTo("200 200 200");
+
+            List<String> wrong = new ArrayList<>();
+            for (String request : malformedRequests()) {
+                String seen = statuses(sockets, port, request) + ", " + statuses(sockets, port, valid + request);
+                if (!seen.equals("400, 200 200 400")) {
+                    wrong.add(seen + " for " + ClientText.escape(request, 200) + "\n");
+                }
+            }
+            assertThat(wrong).isEmpty();
+        }
+    }
+
+    @Test
+    void unreadBodyIsNeverARequest() throws IOException {
+        String inner = get("/alive", "localhost");
+        String body = Integer.toHexString(inner.length()) + "\r\n" + inner + "\r\n0\r\n\r\n";
+        String host = "evil.example\r\nTransfer-Encoding: chunked";
+
+        assertThat(statuses(SocketFactory.getDefault(), PORT, get("/x", host) + body))
+                .isEqualTo("403");
+        assertThat(statuses(SocketFactory.getDefault(), PORT, get("/console/app.js", host) + body))
+                .isEqualTo("403");
+    }
+
+    @Test
+    void deeplyNestedHeadersDoNotOverflowTheStack() throws IOException {
+        for (String name : List.of("User-Agent", "Server", "Accept", "Cookie", "Content-Type", "Referer", "Link")) {
+            for (String unit : List.of("((", "/a", ",a", ";a", "\\(")) {
+                String request = get("/".repeat(2_000), "localhost\r\n" + name + ": " + unit.repeat(2_000));
+                assertThat(status(PORT, request)).as(name + unit).isIn(200, 400);
+            }
+        }
+    }
+
+    @Test
+    void tooManyHeadersAreRejectedBeforeTheyAreComplete() throws IOException {
+        assertThat(status(PORT, "GET /x HTTP/1.1\r\n" + "a: b\r\n".repeat(60))).isIn(400, 431);
     }
 }

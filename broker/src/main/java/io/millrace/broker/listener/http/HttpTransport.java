@@ -11,10 +11,15 @@ import akka.io.Inet;
 import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.TLSClosing;
+import akka.stream.TLSProtocol.SessionBytes;
+import akka.stream.TLSProtocol.SslTlsInbound;
+import akka.stream.TLSProtocol.SslTlsOutbound;
+import akka.stream.javadsl.BidiFlow;
 import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.TLS;
+import akka.stream.javadsl.TLSPlacebo;
 import akka.stream.javadsl.Tcp;
 import akka.util.ByteString;
 import io.millrace.broker.config.HostPort;
@@ -29,7 +34,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * The TCP and TLS layers of the HTTP port with security.
+ * The layers of the HTTP port below Akka HTTP: TCP, optional TLS, and the {@link RequestNormalizer}.
  *
  * <p>Akka HTTP's own HTTPS server does not close a connection until its handshake has finished, so stalled handshakes
  * could occupy all connections of the port. Here, a connection's kill switch also acts below TLS.
@@ -39,9 +44,9 @@ import java.util.function.Function;
  * @param onClosed called when a socket has closed. That can be long after the end of its handler, because Akka's TLS
  *     stage waits for the client's close_notify.
  */
-record HttpsTransport(
+record HttpTransport(
         ActorSystem<?> system,
-        BrokerTls tls,
+        Optional<BrokerTls> tls,
         Function<SharedKillSwitch, Flow<HttpRequest, HttpResponse, NotUsed>> handlers,
         Duration idleTimeout,
         Consumer<SharedKillSwitch> onClosed) {
@@ -60,7 +65,7 @@ record HttpsTransport(
 
     /** Returns a stage that completes normally when the connection has ended. */
     private CompletionStage<Done> serve(Tcp.IncomingConnection connection, ServerSettings settings) {
-        SharedKillSwitch killSwitch = KillSwitches.shared("https-connection");
+        SharedKillSwitch killSwitch = KillSwitches.shared("http-connection");
         Flow<ByteString, ByteString, CompletionStage<Done>> socket = Flow.of(ByteString.class)
                 .via(killSwitch.flow())
                 .via(connection.flow())
@@ -68,12 +73,26 @@ record HttpsTransport(
                 .watchTermination(Keep.right());
         return Http.get(system)
                 .serverLayer(settings, Optional.of(connection.remoteAddress()))
-                .atop(TLS.create(tls::newServerEngine, TLSClosing.eagerClose()))
-                .atop(PlaintextDetector.layer())
+                .atop(normalizing(settings))
+                .atop(tls.map(source -> TLS.create(source::newServerEngine, TLSClosing.eagerClose())
+                                .atop(PlaintextDetector.layer()))
+                        .orElseGet(TLSPlacebo::getInstance))
                 .join(socket, Keep.right())
                 .join(handlers.apply(killSwitch))
                 .run(system)
                 .exceptionally(failure -> Done.getInstance())
                 .whenComplete((done, unused) -> onClosed.accept(killSwitch));
+    }
+
+    private static BidiFlow<SslTlsOutbound, SslTlsOutbound, SslTlsInbound, SslTlsInbound, NotUsed> normalizing(
+            ServerSettings settings) {
+        var normalizer = new RequestNormalizer(settings.getParserSettings().getMaxHeaderCount());
+        return BidiFlow.fromFlows(
+                Flow.of(SslTlsOutbound.class),
+                Flow.of(SslTlsInbound.class)
+                        .collectType(SessionBytes.class)
+                        .map(received -> new SessionBytes(received.session(), normalizer.normalize(received.bytes())))
+                        .filter(normalized -> normalized.bytes().nonEmpty())
+                        .map(SslTlsInbound.class::cast));
     }
 }
