@@ -140,6 +140,7 @@ public final class Broker implements AutoCloseable {
             ManagementBackend management = new ManagementBackend();
             listeners =
                     BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
+            listeners.enforceRevocations(metadata);
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
             auditOutput = AuditOutput.open(settings.security().auditFile());
             AuditLog audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);

@@ -26,6 +26,7 @@ import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.ClientPortMeters;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.StartupException;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.transport.PeerConnections;
 import java.io.Closeable;
 import java.net.InetSocketAddress;
@@ -90,6 +91,12 @@ List<ClientProtocol> protocols = List.of(
                         .thenApply(closed -> Done.getInstance()));
         HostPort address = live.get().clientListener().address();
         return clients.bind(new InetSocketAddress(address.host(), address.port()), protocols);
+    }
+
+    void enforceRevocations(MetadataView metadata) {
+        tls.map(BrokerTls::revocations)
+                .ifPresent(list ->
+                        list.follow(metadata, () -> clients.connections().closeRevoked(list::rejects)));
     }
 
     private void registerMeters(ClientPortMeters meters, List<ClientProtocol> protocols) {

@@ -139,6 +139,7 @@ final class RequestServices {
         GroupLagCache lags = GroupLagCache.of(groups, this::isLedLocally, SharedState::monotonicMillis);
         Apis.Backend backend = new Apis.Backend(
                 newAuthenticator(),
+                resources.tls(),
                 new AccessControl(resources.authorizer(topics::metadata), resources.audit()),
                 quotas,
                 shared.metadata()::current,
@@ -211,6 +212,7 @@ List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::f
                         () -> shared.metadata().current().security(),
                         () -> resources.readiness().require(Readiness.Condition.METADATA),
                         tls.get()::principalOf,
+                        tls.get().revocations()::contains,
                         System::currentTimeMillis,
                         failures));
     }

@@ -7,6 +7,7 @@ import io.millrace.broker.observability.health.Problem;
 import io.millrace.broker.observability.metrics.TlsMeters;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.security.tls.BrokerTls.CertificateFile;
+import io.millrace.protocol.security.CertificateId;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -23,6 +24,8 @@ record TlsMonitoring(BrokerSettings settings, Optional<BrokerTls> tls) {
                     () -> tls.map(
                             source -> source.firstToExpire(file).getNotAfter().toInstant()));
         }
+        meters.registerRevocations(
+                () -> tls.map(source -> source.revocations().entries().size()).orElse(0));
         meters.registerReloadFailure(() -> tls.flatMap(BrokerTls::reloadFailure).isPresent());
     }
 
@@ -33,6 +36,11 @@ record TlsMonitoring(BrokerSettings settings, Optional<BrokerTls> tls) {
         SecuritySettings.Tls files = settings.security().tls().orElseThrow();
         String broker = "broker " + settings.brokerId();
         List<Finding> findings = new ArrayList<>();
+        CertificateId own = tls.get().ownCertificate();
+        if (tls.get().revocations().contains(own)) {
+            findings.add(new Finding(
+                    Problem.CERTIFICATE_REVOKED, broker, "its certificate " + own.serialNumber() + " is revoked"));
+        }
         tls.get().reloadFailure().ifPresent(why -> findings.add(new Finding(Problem.TLS_RELOAD_FAILED, broker, why)));
         for (CertificateFile file : CertificateFile.values()) {
             X509Certificate certificate = tls.get().firstToExpire(file);

@@ -136,6 +136,8 @@ class AuthorizationTest {
             entry("DeleteUser", "{'name':'$U'}"),
             entry("CreateAcls", ACLS),
             entry("DeleteAcls", ACLS),
+            entry("RevokeCertificate", "{'certificate':{'serialNumber':'1f'}}"),
+            entry("UnrevokeCertificate", "{'certificate':{'serialNumber':'1f'}}"),
             entry("CheckAcl", "{'principal':'User:$U','operation':'READ','resourceType':'CLUSTER'}"),
             entry("AlterQuota", "{'principal':'User:$U','connections':5}"));
 

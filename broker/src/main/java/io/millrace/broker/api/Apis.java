@@ -51,6 +51,7 @@ import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.quota.Quotas;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Optional;
@@ -104,6 +105,7 @@ public record Apis(
      */
     public record Backend(
             Authenticator authenticator,
+            Optional<BrokerTls> tls,
             AccessControl access,
             Quotas quotas,
             Supplier<ClusterMetadata> metadata,
@@ -225,7 +227,8 @@ public record Apis(
                 () -> backend.topics().metadata().security(),
                 backend.controllerClient(),
                 timeouts,
-                settings.security());
+                settings.security(),
+                certificate -> backend.tls().flatMap(tls -> tls.brokerUsing(certificate, backend.alive())));
         ShareBackend shares = new ShareBackend(
                 access,
                 backend.topics(),

@@ -9,6 +9,7 @@ import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertificateIdentity;
 import java.io.IOException;
 import java.io.InputStream;
@@ -110,7 +111,7 @@ final class PeerClient {
                     out.write(BootstrapService.JSON.writeValueAsBytes(request));
                 }
                 OptionalInt certified = connection instanceof HttpsURLConnection https
-                        ? CertificateIdentity.brokerId((X509Certificate) https.getServerCertificates()[0])
+                        ? certifiedId((X509Certificate) https.getServerCertificates()[0])
                         : OptionalInt.empty();
                 int code = connection.getResponseCode();
                 if (tls.isPresent() && (code == HTTP_UNAUTHORIZED || code == HTTP_FORBIDDEN)) {
@@ -135,6 +136,14 @@ final class PeerClient {
             diagnose(peer, e);
             return Optional.empty();
         }
+    }
+
+    /** Checks for a revocation again, because a resumed session skips the trust manager. */
+    private OptionalInt certifiedId(X509Certificate certificate) throws SSLHandshakeException {
+        if (tls.orElseThrow().revocations().contains(CertificateId.of(certificate))) {
+            throw new SSLHandshakeException("its certificate is revoked");
+        }
+        return CertificateIdentity.brokerId(certificate);
     }
 
     private HttpURLConnection open(Endpoint peer, String name) throws IOException {

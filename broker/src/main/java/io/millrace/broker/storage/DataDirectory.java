@@ -370,18 +370,22 @@ public final class DataDirectory implements AutoCloseable {
         return conflicts;
     }
 
-    /** Replaces {@code broker.json} atomically and durably. */
     private static void write(Path path, DirectoryMetadata metadata) throws IOException {
-        Path temporary = path.resolve("broker.json.tmp");
+        writeJson(path, "broker.json", metadata);
+    }
+
+    /** Replaces a file in a data directory atomically and durably. */
+    public static void writeJson(Path path, String name, Object content) throws IOException {
+        Path temporary = path.resolve(name + ".tmp");
         try (FileChannel channel = FileChannel.open(
                 temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            ByteBuffer bytes = ByteBuffer.wrap(JSON.writeValueAsBytes(metadata));
+            ByteBuffer bytes = ByteBuffer.wrap(JSON.writeValueAsBytes(content));
             while (bytes.hasRemaining()) {
                 channel.write(bytes);
             }
             channel.force(true);
         }
-        Files.move(temporary, path.resolve("broker.json"), StandardCopyOption.ATOMIC_MOVE);
+        Files.move(temporary, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
         try (FileChannel directory = FileChannel.open(path, StandardOpenOption.READ)) {
             directory.force(true);
         }

@@ -30,7 +30,7 @@ record StateFilter(Map<TopicPartition, Long> ends, boolean allTopics, boolean se
             case ROUTE -> route(entry.getRoute()).map(it -> result.setRoute(it).build());
             case SCHEDULED ->
                 Optional.of(entry).filter(it -> has(it.getScheduled().getTopic()));
-            case ACLS, USER, QUOTA -> Optional.of(entry).filter(it -> security);
+            case REVOCATION, ACLS, USER, QUOTA -> Optional.of(entry).filter(it -> security);
             case TYPE_NOT_SET ->
                 throw new CliException("the backup has state of an unknown kind; use a later version of Millrace");
         };

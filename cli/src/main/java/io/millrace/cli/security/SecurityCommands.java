@@ -36,12 +36,12 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** The {@code millrace security} commands, which manage a {@link SecurityDirectory}. They never contact a cluster. */
+/** The {@code millrace security} commands. Those in this class manage a {@link SecurityDirectory} offline. */
 @Command(
         name = "security",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Create the certificates and the first user of a secure cluster.")
+        description = "Create the certificates and the first user of a secure cluster, and revoke certificates.")
 public final class SecurityCommands extends CommandGroup {
     private static final int DAYS_MAX = 3650;
     private static final int BROKERS_MAX = 1000;
@@ -52,7 +52,10 @@ public final class SecurityCommands extends CommandGroup {
         return new CommandLine(new SecurityCommands())
                 .addSubcommand(new Init(console))
                 .addSubcommand(new IssueBroker(console))
-                .addSubcommand(new IssueClient(console));
+                .addSubcommand(new IssueClient(console))
+                .addSubcommand(new RevocationCommands.Revoke(console))
+                .addSubcommand(new RevocationCommands.Unrevoke(console))
+                .addSubcommand(new RevocationCommands.ListRevoked(console));
     }
 
     private abstract static class DirectoryCommand implements Runnable {
@@ -330,7 +333,7 @@ public final class SecurityCommands extends CommandGroup {
             name = "issue-client",
             mixinStandardHelpOptions = true,
             description = "Issue or renew a certificate with which a client authenticates as User:NAME, in"
-                    + " DIR/client-NAME. A certificate cannot be revoked; remove the user's ACLs instead.",
+                    + " DIR/client-NAME.",
             footer = {"", "Example:", "  millrace security issue-client prod billing --days 90"})
     static final class IssueClient extends DirectoryCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.

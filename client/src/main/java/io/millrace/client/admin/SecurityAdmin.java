@@ -2,6 +2,7 @@ package io.millrace.client.admin;
 
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -170,4 +171,26 @@ public interface SecurityAdmin {
      * @return the quotas by principal, with the default quota under {@link Principal#ANY_USER}
      */
     SortedMap<Principal, Quota> listQuotas();
+
+    /**
+     * Revokes a broker or client certificate. All brokers reject it, and close the connections that use it.
+     *
+     * @param certificate the certificate, which may already be revoked
+     * @param force whether to revoke it even if a live broker uses it. Otherwise, that fails with INVALID_REQUEST
+     */
+    void revokeCertificate(CertificateId certificate, boolean force);
+
+    /**
+     * Undoes all revocations that match a certificate.
+     *
+     * @param certificate the certificate, which need not be revoked
+     */
+    void unrevokeCertificate(CertificateId certificate);
+
+    /**
+     * Lists the revoked certificates.
+     *
+     * @return the entries of the deny list
+     */
+    List<CertificateId> listRevokedCertificates();
 }

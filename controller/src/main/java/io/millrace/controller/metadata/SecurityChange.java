@@ -3,6 +3,7 @@ package io.millrace.controller.metadata;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.ScramCredential;
@@ -25,7 +26,8 @@ import java.util.Optional;
     @JsonSubTypes.Type(value = SecurityChange.DeleteUser.class, name = "delete-user"),
     @JsonSubTypes.Type(value = SecurityChange.CreateAcls.class, name = "create-acls"),
     @JsonSubTypes.Type(value = SecurityChange.DeleteAcls.class, name = "delete-acls"),
-    @JsonSubTypes.Type(value = SecurityChange.AlterQuota.class, name = "alter-quota")
+    @JsonSubTypes.Type(value = SecurityChange.AlterQuota.class, name = "alter-quota"),
+    @JsonSubTypes.Type(value = SecurityChange.SetRevoked.class, name = "set-revoked")
 })
 public sealed interface SecurityChange {
 
@@ -155,6 +157,14 @@ public sealed interface SecurityChange {
         @Override
         public String describe() {
             return "alter the quota of " + principal;
+        }
+    }
+
+    /** Adds a certificate to the deny list, or removes all entries that match it. */
+    record SetRevoked(CertificateId certificate, boolean revoked) implements SecurityChange {
+        @Override
+        public String describe() {
+            return (revoked ? "revoke" : "unrevoke") + " certificate " + certificate.serialNumber();
         }
     }
 }

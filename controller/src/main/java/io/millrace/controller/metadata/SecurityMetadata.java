@@ -1,6 +1,8 @@
 package io.millrace.controller.metadata;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import java.util.Collections;
@@ -18,6 +20,7 @@ import java.util.UUID;
  *
  * @param users the users that have a password, by name
  * @param quotas the quotas by principal; {@link Principal#ANY_USER} has the default quota
+ * @param revoked the deny list of certificates
  * @param initialized whether the initial users have been created, which happens once per cluster
  * @param recentChanges the ids of the first change and of the latest ones, oldest first, so that a retried change is
  *     applied only once
@@ -26,6 +29,7 @@ public record SecurityMetadata(
         NavigableMap<String, User> users,
         NavigableSet<Acl> acls,
         NavigableMap<Principal, Quota> quotas,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) NavigableSet<CertificateId> revoked,
         boolean initialized,
         List<UUID> recentChanges) {
 
@@ -35,6 +39,7 @@ public record SecurityMetadata(
      */
     public static final int ENTRIES_MAX = 10_000;
 
+    static final int REVOKED_MAX = 2_000;
     static final int RECENT_CHANGES_MAX = 1_000;
 
     public static final SecurityMetadata EMPTY =
@@ -44,16 +49,17 @@ public record SecurityMetadata(
         users = Collections.unmodifiableNavigableMap(new TreeMap<>(users));
         acls = Collections.unmodifiableNavigableSet(new TreeSet<>(acls));
         quotas = Collections.unmodifiableNavigableMap(new TreeMap<>(quotas));
+        revoked = Collections.unmodifiableNavigableSet(new TreeSet<>(revoked));
         recentChanges = List.copyOf(recentChanges);
     }
 
-    /** Creates security metadata without recent changes. */
+    /** Creates security metadata without revocations and recent changes. */
     public SecurityMetadata(
             NavigableMap<String, User> users,
             NavigableSet<Acl> acls,
             NavigableMap<Principal, Quota> quotas,
             boolean initialized) {
-        this(users, acls, quotas, initialized, List.of());
+        this(users, acls, quotas, new TreeSet<>(), initialized, List.of());
     }
 
     /**

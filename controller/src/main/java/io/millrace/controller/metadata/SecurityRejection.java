@@ -9,6 +9,8 @@ public enum SecurityRejection {
     TOO_MANY_USERS("a cluster can have at most " + SecurityMetadata.ENTRIES_MAX + " users; delete unused ones"),
     TOO_MANY_ACLS("a cluster can have at most " + SecurityMetadata.ENTRIES_MAX
             + " ACL rules; delete unused ones, or use prefixes"),
+    TOO_MANY_REVOCATIONS("a cluster can have at most " + SecurityMetadata.REVOKED_MAX
+            + " revoked certificates; unrevoke those that have expired"),
     TOO_MANY_QUOTAS("a cluster can have at most " + SecurityMetadata.ENTRIES_MAX
             + " quotas; remove unused ones, or use the default quota");
 

@@ -2,6 +2,7 @@ package io.millrace.controller.metadata;
 
 import io.millrace.controller.metadata.SecurityChange.Requester;
 import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import java.util.ArrayList;
@@ -102,6 +103,7 @@ final class SecurityRules {
         NavigableMap<String, User> users = new TreeMap<>(before.users());
         NavigableSet<Acl> acls = new TreeSet<>(before.acls());
         NavigableMap<Principal, Quota> quotas = new TreeMap<>(before.quotas());
+        NavigableSet<CertificateId> revoked = new TreeSet<>(before.revoked());
         boolean initialized = before.initialized();
         if (change instanceof SecurityChange.CreateInitialUsers initial) {
             if (!initialized) {
@@ -125,6 +127,12 @@ final class SecurityRules {
             Quota quota = quotas.getOrDefault(alter.principal(), Quota.NONE).alteredBy(alter.limits());
             quotas.put(alter.principal(), quota);
             quotas.remove(alter.principal(), Quota.NONE);
+        } else if (change instanceof SecurityChange.SetRevoked set) {
+            if (set.revoked()) {
+                revoked.add(set.certificate());
+            } else {
+                revoked.removeIf(set.certificate()::matches);
+            }
         } else {
             throw new IllegalStateException("Unhandled change: " + change);
         }
@@ -133,7 +141,7 @@ final class SecurityRules {
         if (recent.size() > SecurityMetadata.RECENT_CHANGES_MAX) {
             recent.remove(1); // The first id is the cluster's secret.
         }
-        return new SecurityMetadata(users, acls, quotas, initialized, recent);
+        return new SecurityMetadata(users, acls, quotas, revoked, initialized, recent);
     }
 
     private static Optional<SecurityRejection> checkLimits(SecurityMetadata state) {
@@ -143,6 +151,8 @@ final class SecurityRules {
             return Optional.of(SecurityRejection.TOO_MANY_ACLS);
         } else if (state.quotas().size() > SecurityMetadata.ENTRIES_MAX) {
             return Optional.of(SecurityRejection.TOO_MANY_QUOTAS);
+        } else if (state.revoked().size() > SecurityMetadata.REVOKED_MAX) {
+            return Optional.of(SecurityRejection.TOO_MANY_REVOCATIONS);
         }
         return Optional.empty();
     }
@@ -150,6 +160,7 @@ final class SecurityRules {
     private static boolean hasSameContent(SecurityMetadata before, SecurityMetadata after) {
         return before.initialized() == after.initialized()
                 && before.users().equals(after.users())
+                && before.revoked().equals(after.revoked())
                 && before.acls().equals(after.acls())
                 && before.quotas().equals(after.quotas());
     }

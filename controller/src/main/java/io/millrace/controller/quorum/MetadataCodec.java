@@ -123,6 +123,9 @@ public final class MetadataCodec {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
             ObjectNode state = withoutVersion(tree);
             state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
+            if (state.get("security") instanceof ObjectNode security) {
+                security.putIfAbsent("revoked", JSON.createArrayNode()); // omitted if it is empty
+            }
             return JSON.treeToValue(state, ClusterMetadata.class);
         } catch (IOException e) {
             throw malformed(e);

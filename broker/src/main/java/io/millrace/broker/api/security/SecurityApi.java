@@ -12,6 +12,7 @@ import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.User;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -42,8 +43,15 @@ import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.ListAclsResponse;
 import io.millrace.protocol.v1.ListQuotasRequest;
 import io.millrace.protocol.v1.ListQuotasResponse;
+import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
+import io.millrace.protocol.v1.ListRevokedCertificatesResponse;
 import io.millrace.protocol.v1.ListUsersRequest;
 import io.millrace.protocol.v1.ListUsersResponse;
+import io.millrace.protocol.v1.RevokeCertificateRequest;
+import io.millrace.protocol.v1.RevokeCertificateResponse;
+import io.millrace.protocol.v1.RevokedCertificate;
+import io.millrace.protocol.v1.UnrevokeCertificateRequest;
+import io.millrace.protocol.v1.UnrevokeCertificateResponse;
 import io.millrace.protocol.v1.UserBackup;
 import java.time.Duration;
 import java.util.HashMap;
@@ -72,6 +80,7 @@ public final class SecurityApi {
     private final ControllerClient controller;
     private final RequestTimeouts timeouts;
     private final SecuritySettings settings;
+    private final Function<CertificateId, Optional<Integer>> liveBrokerUsing;
     private final PasswordHasher hasher = new PasswordHasher();
 
     /** @param metadata throws BROKER_NOT_READY until this broker has loaded the metadata */
@@ -80,12 +89,14 @@ public final class SecurityApi {
             Supplier<SecurityMetadata> metadata,
             ControllerClient controller,
             RequestTimeouts timeouts,
-            SecuritySettings settings) {
+            SecuritySettings settings,
+            Function<CertificateId, Optional<Integer>> liveBrokerUsing) {
         this.access = access;
         this.metadata = metadata;
         this.controller = controller;
         this.timeouts = timeouts;
         this.settings = settings;
+        this.liveBrokerUsing = liveBrokerUsing;
     }
 
     public CompletionStage<GetIdentityResponse> getIdentity(GetIdentityRequest request, RequestContext context) {
@@ -280,6 +291,45 @@ public final class SecurityApi {
         return CompletableFuture.completedFuture(response.build());
     }
 
+    public CompletionStage<RevokeCertificateResponse> revokeCertificate(
+            RevokeCertificateRequest request, RequestContext context) {
+        RevokedCertificate named = request.getCertificate();
+        Map<String, ?> details = Map.of(
+                "serialNumber", named.getSerialNumber(), "issuer", named.getIssuer(), "force", request.getForce());
+        return changeAccess(context, "revoke-certificate", details, () -> {
+            CertificateId certificate = SecurityConversions.certificate(named);
+            Optional<Integer> broker = liveBrokerUsing.apply(certificate);
+            if (broker.isPresent() && !request.getForce()) {
+                throw new ApiError.InvalidRequest(
+                                "certificate",
+                                "is in use by broker " + broker.get()
+                                        + ", which would be disconnected; give it a new certificate, and then force the revocation")
+                        .asException();
+            }
+            return submit(new SecurityChange.SetRevoked(certificate, true), "", context)
+                    .thenApply(done -> RevokeCertificateResponse.getDefaultInstance());
+        });
+    }
+
+    public CompletionStage<UnrevokeCertificateResponse> unrevokeCertificate(
+            UnrevokeCertificateRequest request, RequestContext context) {
+        RevokedCertificate named = request.getCertificate();
+        Map<String, ?> details = Map.of("serialNumber", named.getSerialNumber(), "issuer", named.getIssuer());
+        return changeAccess(context, "unrevoke-certificate", details, () -> {
+            var change = new SecurityChange.SetRevoked(SecurityConversions.certificate(named), false);
+            return submit(change, "", context).thenApply(done -> UnrevokeCertificateResponse.getDefaultInstance());
+        });
+    }
+
+    public CompletionStage<ListRevokedCertificatesResponse> listRevokedCertificates(
+            ListRevokedCertificatesRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        requireEnabled();
+        var response = ListRevokedCertificatesResponse.newBuilder();
+        metadata.get().revoked().forEach(certificate -> response.addCertificates(certificate.toProto()));
+        return CompletableFuture.completedFuture(response.build());
+    }
+
     /** Implements {@code BackupService.ExportUsers}. */
     public CompletionStage<ExportUsersResponse> exportUsers(ExportUsersRequest request, RequestContext context) {
         return access.asSuperUser(context, "export-users", Map.of(), () -> {
@@ -325,7 +375,7 @@ public final class SecurityApi {
                 () -> submit(change.apply(SecurityConversions.acls(bindings)), "", context));
     }
 
-    /** Authorizes, performs and audits a change to users or ACL rules. */
+    /** Authorizes, performs and audits a change to users, ACL rules or revocations. */
     private <T> CompletionStage<T> changeAccess(
             RequestContext context, String action, Map<String, ?> details, Supplier<CompletionStage<T>> change) {
         return access.change(context, Operation.ALTER, Resource.CLUSTER, action, details, () -> {

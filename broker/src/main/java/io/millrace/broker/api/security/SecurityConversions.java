@@ -4,6 +4,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.User;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -15,6 +16,7 @@ import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.CheckAclRequest;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.QuotaListing;
+import io.millrace.protocol.v1.RevokedCertificate;
 import io.millrace.protocol.v1.UserBackup;
 import io.millrace.protocol.v1.UserListing;
 import java.net.InetSocketAddress;
@@ -163,5 +165,9 @@ final class SecurityConversions {
             throw new ApiError.InvalidRequest("credentials", "must not be empty").asException();
         }
         return new User(userName(backup.getName()), backup.getSuperUser(), credentials);
+    }
+
+    static CertificateId certificate(RevokedCertificate message) {
+        return parse("certificate", () -> CertificateId.fromProto(message));
     }
 }

@@ -264,7 +264,7 @@ public final class ControllerClient {
             case USER_EXISTS -> new ApiError.UserAlreadyExists(user);
             case LAST_SUPER_USER -> new ApiError.LastSuperUser(user);
             case SUPER_USER_REQUIRED -> new ApiError.SuperUserRequired();
-            case TOO_MANY_USERS, TOO_MANY_ACLS, TOO_MANY_QUOTAS ->
+            case TOO_MANY_USERS, TOO_MANY_ACLS, TOO_MANY_REVOCATIONS, TOO_MANY_QUOTAS ->
                 new ApiError.InvalidRequest("request", reason.text());
         };
     }

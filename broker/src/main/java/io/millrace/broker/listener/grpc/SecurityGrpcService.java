@@ -22,9 +22,15 @@ import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.ListAclsResponse;
 import io.millrace.protocol.v1.ListQuotasRequest;
 import io.millrace.protocol.v1.ListQuotasResponse;
+import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
+import io.millrace.protocol.v1.ListRevokedCertificatesResponse;
 import io.millrace.protocol.v1.ListUsersRequest;
 import io.millrace.protocol.v1.ListUsersResponse;
+import io.millrace.protocol.v1.RevokeCertificateRequest;
+import io.millrace.protocol.v1.RevokeCertificateResponse;
 import io.millrace.protocol.v1.SecurityServicePowerApi;
+import io.millrace.protocol.v1.UnrevokeCertificateRequest;
+import io.millrace.protocol.v1.UnrevokeCertificateResponse;
 import java.util.concurrent.CompletionStage;
 
 /** The gRPC codec for {@link SecurityApi}. */
@@ -88,5 +94,23 @@ final class SecurityGrpcService implements SecurityServicePowerApi {
     @Override
     public CompletionStage<ListQuotasResponse> listQuotas(ListQuotasRequest request, Metadata metadata) {
         return api.listQuotas(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<RevokeCertificateResponse> revokeCertificate(
+            RevokeCertificateRequest request, Metadata metadata) {
+        return api.revokeCertificate(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<UnrevokeCertificateResponse> unrevokeCertificate(
+            UnrevokeCertificateRequest request, Metadata metadata) {
+        return api.unrevokeCertificate(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ListRevokedCertificatesResponse> listRevokedCertificates(
+            ListRevokedCertificatesRequest request, Metadata metadata) {
+        return api.listRevokedCertificates(request, CallContexts.of(metadata));
     }
 }

@@ -19,6 +19,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -137,6 +139,17 @@ public final class ClientConnectionRegistry {
                 .filter(entry -> entry.getValue().all.size() >= limits.connectionsPerAddressMax())
                 .findAny()
                 .map(entry -> describeAddressLimit(entry.getKey()));
+    }
+
+    /** Closes the connections whose certificate is revoked. */
+    public void closeRevoked(Predicate<SSLSession> isRevoked) {
+        List<ClientConnection> all;
+        synchronized (this) {
+            all = List.copyOf(port.all);
+        }
+        all.stream()
+                .filter(connection -> connection.tlsSession().filter(isRevoked).isPresent())
+                .forEach(connection -> connection.close(CloseCause.TLS_ERROR, "its certificate is revoked"));
     }
 
     PortLimits limits() {

@@ -18,7 +18,7 @@ public enum CloseCause {
     HANDSHAKE_LIMIT,
     /** The client sent plaintext to a TLS port, or the reverse. */
     TLS_MISMATCH,
-    /** The TLS handshake failed, or a TLS record was invalid. */
+    /** The TLS handshake failed, a TLS record was invalid, or the certificate was revoked. */
     TLS_ERROR,
     IDLE_TIMEOUT,
     /** A frame was not completed in time, or a ping was not acknowledged. */

@@ -103,6 +103,10 @@ public enum Problem {
             Severity.CRITICAL,
             "Replace the files of millrace.security.tls.certificate and key. The broker reloads them without a"
                     + " restart. Until then, clients and other brokers cannot open new connections."),
+    CERTIFICATE_REVOKED(
+            Severity.CRITICAL,
+            "Replace the files of millrace.security.tls.certificate and key, or run 'millrace security unrevoke'."
+                    + " Until then, the other brokers reject this one."),
     CERTIFICATE_EXPIRING(
             Severity.WARNING,
             "Renew the certificate, or remove an authority that is no longer used. The broker reloads the files"

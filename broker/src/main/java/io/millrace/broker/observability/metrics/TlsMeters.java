@@ -30,4 +30,10 @@ public final class TlsMeters {
                 .description("1 if the TLS files are invalid and the previous ones are still in use, otherwise 0.")
                 .register(registry);
     }
+
+    public void registerRevocations(Supplier<Number> count) {
+        Gauge.builder("millrace.tls.revoked.certificates", count)
+                .description("The revoked certificates that this broker rejects.")
+                .register(registry);
+    }
 }

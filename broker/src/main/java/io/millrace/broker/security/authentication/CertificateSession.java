@@ -3,10 +3,13 @@ package io.millrace.broker.security.authentication;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.security.Session;
 import io.millrace.protocol.security.Principal;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
-/** A session that is valid until the client's certificate expires. */
-record CertificateSession(Principal principal, long notAfterMillis, LongSupplier wallClockMillis) implements Session {
+/** A session that is valid until the client's certificate expires or is revoked. */
+record CertificateSession(
+        Principal principal, long notAfterMillis, LongSupplier wallClockMillis, BooleanSupplier isRevoked)
+        implements Session {
     static final String MECHANISM = "certificate";
 
     @Override
@@ -18,6 +21,9 @@ record CertificateSession(Principal principal, long notAfterMillis, LongSupplier
     public void checkValid() {
         if (wallClockMillis.getAsLong() > notAfterMillis) {
             throw new ApiError.SessionExpired("the client certificate has expired").asException();
+        }
+        if (isRevoked.getAsBoolean()) {
+            throw new ApiError.SessionExpired("the client certificate is revoked").asException();
         }
     }
 }

@@ -6,6 +6,7 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Session;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.controller.metadata.SecurityMetadata;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.ScramCredential;
 import io.millrace.protocol.security.ScramMechanism;
@@ -25,6 +26,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -61,6 +63,7 @@ public final class ClusterAuthenticator implements Authenticator {
             Supplier<SecurityMetadata> metadata,
             Runnable requireMetadata,
             Function<SSLSession, Optional<Principal>> certificates,
+            Predicate<CertificateId> isRevoked,
             LongSupplier wallClockMillis,
             FailureListener failures) {}
 
@@ -207,10 +210,15 @@ public final class ClusterAuthenticator implements Authenticator {
         Optional<Principal> principal =
                 tls.flatMap(sources.certificates()).filter(named -> isBroker(named) || UserNames.isValid(named.name()));
         return attempt(principal.map(Principal::name).orElse(""), CertificateSession.MECHANISM, client, () -> {
+            CertificateId id = CertificateId.of(certificate.get());
+            if (sources.isRevoked().test(id)) {
+                throw invalid("the client certificate " + id.serialNumber() + " is revoked");
+            }
             Session session = new CertificateSession(
                     principal.orElseThrow(() -> invalid("the client certificate has no valid user name as its CN")),
                     certificate.get().getNotAfter().toInstant().toEpochMilli(),
-                    sources.wallClockMillis());
+                    sources.wallClockMillis(),
+                    () -> sources.isRevoked().test(id));
             session.checkValid();
             return CompletableFuture.completedFuture(session);
         });

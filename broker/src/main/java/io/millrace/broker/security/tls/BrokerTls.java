@@ -3,20 +3,26 @@ package io.millrace.broker.security.tls;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.SecuritySettings;
 import io.millrace.broker.storage.StartupException;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertificateIdentity;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.TlsStores;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLPeerUnverifiedException;
@@ -48,6 +54,8 @@ public final class BrokerTls implements AutoCloseable {
             "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
             "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256");
 
+    private static final long REVOCATION_CHECK_MILLIS = 500;
+
     /** The files that hold certificates. */
     public enum CertificateFile {
         CERTIFICATE,
@@ -65,14 +73,20 @@ public final class BrokerTls implements AutoCloseable {
         return thread;
     });
 
+    private final RevocationList revocations;
+
+    /** The certificate with which each other broker has last authenticated. Only the CA can add keys. */
+    private final Map<Integer, CertificateId> peerCertificates = new ConcurrentHashMap<>();
+
     private volatile TlsContexts current;
     private volatile Optional<String> reloadFailure = Optional.empty();
 
-    private BrokerTls(SecuritySettings.Tls settings, int brokerId, String advertisedHost) {
+    private BrokerTls(SecuritySettings.Tls settings, int brokerId, String advertisedHost, Path dataDirectory) {
         this.settings = settings;
         this.brokerId = brokerId;
         this.advertisedHost = advertisedHost;
-        this.current = load(settings, brokerId);
+        this.revocations = new RevocationList(dataDirectory);
+        this.current = load(settings, brokerId, revocations::contains);
     }
 
     /**
@@ -86,22 +100,25 @@ public final class BrokerTls implements AutoCloseable {
             BrokerTls tls = new BrokerTls(
                     files,
                     settings.brokerId(),
-                    settings.clientListener().advertised().host());
+                    settings.clientListener().advertised().host(),
+                    settings.dataDir());
             tls.logLoaded();
             long millis = files.reloadInterval().toMillis();
             var unused = tls.reloader.scheduleWithFixedDelay(tls::reload, millis, millis, TimeUnit.MILLISECONDS);
+            var unusedToo = tls.reloader.scheduleWithFixedDelay(
+                    tls.revocations::refresh, 0, REVOCATION_CHECK_MILLIS, TimeUnit.MILLISECONDS);
             return tls;
         });
     }
 
     /** Throws a {@link StartupException} if {@link #open} would. */
     public static void check(BrokerSettings settings) {
-        settings.security().tls().ifPresent(files -> load(files, settings.brokerId()));
+        settings.security().tls().ifPresent(files -> load(files, settings.brokerId(), id -> false));
     }
 
-    private static TlsContexts load(SecuritySettings.Tls settings, int brokerId) {
+    private static TlsContexts load(SecuritySettings.Tls settings, int brokerId, Predicate<CertificateId> isRevoked) {
         try {
-            return TlsContexts.create(TlsFiles.read(settings), brokerId);
+            return TlsContexts.create(TlsFiles.read(settings), brokerId, isRevoked);
         } catch (IOException e) {
             throw new StartupException("cannot use the TLS files: " + e.getMessage(), e);
         }
@@ -131,7 +148,8 @@ public final class BrokerTls implements AutoCloseable {
         return current.peers().getSocketFactory();
     }
 
-    private static SSLEngine configure(SSLEngine engine, boolean isClient) {
+    private SSLEngine configure(SSLEngine engine, boolean isClient) {
+        revocations.track(engine);
         engine.setUseClientMode(isClient);
         SSLParameters parameters = engine.getSSLParameters();
         parameters.setProtocols(TlsStores.PROTOCOLS.toArray(String[]::new));
@@ -145,10 +163,33 @@ public final class BrokerTls implements AutoCloseable {
      * Returns the identity of the other side of a session that one of this object's engines or sockets has established.
      * A broker principal is always vouched for by {@code ca}.
      *
-     * @return empty if the other side presented no certificate, or one without a usable name
+     * @return empty if the other side presented no certificate, a revoked one, or one without a usable name
      */
     public Optional<Principal> principalOf(SSLSession session) {
-        return certificateOf(session).flatMap(CertificateIdentity::principal);
+        Optional<X509Certificate> accepted =
+                certificateOf(session).filter(certificate -> !revocations.contains(CertificateId.of(certificate)));
+        accepted.ifPresent(certificate -> CertificateIdentity.brokerId(certificate)
+                .ifPresent(id -> peerCertificates.put(id, CertificateId.of(certificate))));
+        return accepted.flatMap(CertificateIdentity::principal);
+    }
+
+    public RevocationList revocations() {
+        return revocations;
+    }
+
+    public CertificateId ownCertificate() {
+        return CertificateId.of(current.files().identity().certificate());
+    }
+
+    /** Returns this broker's id if it uses a certificate, or the id of a live broker that last connected with it. */
+    public Optional<Integer> brokerUsing(CertificateId certificate, IntPredicate isAlive) {
+        return certificate.matches(ownCertificate())
+                ? Optional.of(brokerId)
+                : peerCertificates.entrySet().stream()
+                        .filter(peer -> certificate.matches(peer.getValue()))
+                        .map(Map.Entry::getKey)
+                        .filter(id -> id != brokerId && isAlive.test(id))
+                        .findAny();
     }
 
     /** Returns the verified certificate of the other side of a session, if it presented one. */
@@ -184,7 +225,7 @@ public final class BrokerTls implements AutoCloseable {
         try {
             TlsFiles files = TlsFiles.read(settings);
             if (!files.equals(current.files())) {
-                current = TlsContexts.create(files, brokerId);
+                current = TlsContexts.create(files, brokerId, revocations::contains);
                 logLoaded();
             }
             reloadFailure = Optional.empty();
@@ -232,5 +273,6 @@ public final class BrokerTls implements AutoCloseable {
     @Override
     public void close() {
         reloader.shutdown();
+        revocations.refresh();
     }
 }

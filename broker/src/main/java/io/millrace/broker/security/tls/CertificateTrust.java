@@ -1,11 +1,14 @@
 package io.millrace.broker.security.tls;
 
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertificateIdentity;
 import io.millrace.protocol.security.TlsStores;
 import java.net.Socket;
+import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedTrustManager;
@@ -22,9 +25,14 @@ final class CertificateTrust extends X509ExtendedTrustManager {
     private final X509ExtendedTrustManager brokers;
     private final @Nullable X509ExtendedTrustManager clients;
     private final List<X509Certificate> issuers;
+    private final Predicate<CertificateId> isRevoked;
 
     /** Creates a trust manager. Without client authorities, it accepts only brokers. */
-    CertificateTrust(List<X509Certificate> brokerAuthorities, List<X509Certificate> clientAuthorities) {
+    CertificateTrust(
+            List<X509Certificate> brokerAuthorities,
+            List<X509Certificate> clientAuthorities,
+            Predicate<CertificateId> isRevoked) {
+        this.isRevoked = isRevoked;
         this.brokers = TlsStores.trustManager(brokerAuthorities);
         this.clients = clientAuthorities.isEmpty() ? null : TlsStores.trustManager(clientAuthorities);
         this.issuers = Stream.concat(brokerAuthorities.stream(), clientAuthorities.stream())
@@ -37,11 +45,24 @@ final class CertificateTrust extends X509ExtendedTrustManager {
             throw new CertificateException(
                     "The certificate is not a broker's: it has no subject alternative name millrace://broker/ID");
         }
+        checkNotRevoked(chain[0]);
         return brokers;
     }
 
     private X509ExtendedTrustManager forClient(X509Certificate[] chain) throws CertificateException {
+        checkNotRevoked(chain[0]);
         return clients != null && CertificateIdentity.brokerId(chain[0]).isEmpty() ? clients : forServer(chain);
+    }
+
+    private void checkNotRevoked(X509Certificate certificate) throws CertificateException {
+        CertificateId id = CertificateId.of(certificate);
+        if (isRevoked.test(id)) {
+            // The cause makes the JDK send the alert certificate_revoked.
+            throw new CertificateException(
+                    "The certificate " + id.serialNumber() + " is revoked",
+                    new CertPathValidatorException(
+                            "revoked", null, null, -1, CertPathValidatorException.BasicReason.REVOKED));
+        }
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.millrace.broker.security.tls;
 
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertificateIdentity;
 import io.millrace.protocol.security.TlsStores;
 import java.io.IOException;
@@ -9,6 +10,7 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.function.Predicate;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSessionContext;
@@ -32,15 +34,20 @@ record TlsContexts(TlsFiles files, SSLContext clients, SSLContext peers) {
      *
      * @throws IOException if other brokers would not accept the certificate as that of {@code brokerId}
      */
-    static TlsContexts create(TlsFiles files, int brokerId) throws IOException {
+    static TlsContexts create(TlsFiles files, int brokerId, Predicate<CertificateId> isRevoked) throws IOException {
         try {
-            CertificateTrust peerTrust = new CertificateTrust(files.brokerAuthorities(), List.of());
-            checkIdentity(files.identity().chain(), brokerId, peerTrust);
+            // A broker starts with a revoked certificate, because the revocation may have been undone.
+            checkIdentity(
+                    files.identity().chain(),
+                    brokerId,
+                    new CertificateTrust(files.brokerAuthorities(), List.of(), id -> false));
             KeyManager[] keys = TlsStores.keyManagers(files.identity());
             return new TlsContexts(
                     files,
-                    context(keys, new CertificateTrust(files.brokerAuthorities(), files.clientAuthorities())),
-                    context(keys, peerTrust));
+                    context(
+                            keys,
+                            new CertificateTrust(files.brokerAuthorities(), files.clientAuthorities(), isRevoked)),
+                    context(keys, new CertificateTrust(files.brokerAuthorities(), List.of(), isRevoked)));
         } catch (GeneralSecurityException | IllegalArgumentException e) {
             throw new IOException(e.getMessage() + " (millrace.security.tls.certificate)", e);
         }

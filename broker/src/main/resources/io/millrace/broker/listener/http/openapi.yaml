@@ -1796,6 +1796,7 @@ components:
             - CAPACITY_LOW
             - CONNECTION_LIMIT_REACHED
             - CERTIFICATE_EXPIRED
+            - CERTIFICATE_REVOKED
             - CERTIFICATE_EXPIRING
             - TLS_RELOAD_FAILED
             - CLOCK_SKEW

@@ -76,6 +76,7 @@ public final class DefaultBackupAdmin implements BackupAdmin {
             case OFFSETS -> commit(entry.getOffsets());
             case ROUTE -> call(BackupServiceGrpc.getImportRouteMethod(), entry.getRoute());
             case SCHEDULED -> call(BackupServiceGrpc.getImportScheduledMessagesMethod(), entry.getScheduled());
+            case REVOCATION -> call(SecurityServiceGrpc.getRevokeCertificateMethod(), entry.getRevocation());
             case ACLS -> call(SecurityServiceGrpc.getCreateAclsMethod(), entry.getAcls());
             case SHARE_GROUP -> {
                 return !call(BackupServiceGrpc.getImportShareGroupMethod(), entry.getShareGroup())

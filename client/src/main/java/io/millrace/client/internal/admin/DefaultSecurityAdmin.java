@@ -8,6 +8,7 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -25,9 +26,12 @@ import io.millrace.protocol.v1.GetIdentityRequest;
 import io.millrace.protocol.v1.GetIdentityResponse;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.ListQuotasRequest;
+import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
 import io.millrace.protocol.v1.ListUsersRequest;
 import io.millrace.protocol.v1.QuotaListing;
+import io.millrace.protocol.v1.RevokeCertificateRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.protocol.v1.UnrevokeCertificateRequest;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -152,6 +156,28 @@ public final class DefaultSecurityAdmin implements SecurityAdmin {
                 .getQuotasList()
                 .forEach(listing -> quotas.put(Principal.parse(listing.getPrincipal()), quota(listing)));
         return Collections.unmodifiableSortedMap(quotas);
+    }
+
+    @Override
+    public void revokeCertificate(CertificateId certificate, boolean force) {
+        var request = RevokeCertificateRequest.newBuilder().setCertificate(certificate.toProto());
+        var unused = change(
+                SecurityServiceGrpc.getRevokeCertificateMethod(),
+                request.setForce(force).build());
+    }
+
+    @Override
+    public void unrevokeCertificate(CertificateId certificate) {
+        var request = UnrevokeCertificateRequest.newBuilder().setCertificate(certificate.toProto());
+        var unused = change(SecurityServiceGrpc.getUnrevokeCertificateMethod(), request.build());
+    }
+
+    @Override
+    public List<CertificateId> listRevokedCertificates() {
+        var request = ListRevokedCertificatesRequest.getDefaultInstance();
+        return read(SecurityServiceGrpc.getListRevokedCertificatesMethod(), request).getCertificatesList().stream()
+                .map(CertificateId::fromProto)
+                .toList();
     }
 
     private static UserListing user(io.millrace.protocol.v1.UserListing user) {

@@ -20,11 +20,13 @@ import io.millrace.protocol.v1.FetchOffsetsRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.ListGroupsRequest;
+import io.millrace.protocol.v1.ListRevokedCertificatesRequest;
 import io.millrace.protocol.v1.ListRoutesRequest;
 import io.millrace.protocol.v1.ListScheduledMessagesRequest;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.RevokeCertificateRequest;
 import io.millrace.protocol.v1.RouteRequest;
 import io.millrace.protocol.v1.RouteServiceGrpc;
 import io.millrace.protocol.v1.ScheduledBackup;
@@ -188,8 +190,14 @@ final class StateExporter {
         };
     }
 
-    /** Exports the rules first, so that no restored user can log in before its DENY rules exist. */
+    /** Exports revocations, then rules, then users, so that a restore never grants access before it denies it. */
     private void exportAccess(List<AclBinding> acls) {
+        read(
+                        SecurityServiceGrpc.getListRevokedCertificatesMethod(),
+                        ListRevokedCertificatesRequest.getDefaultInstance())
+                .getCertificatesList()
+                .forEach(certificate -> sink.accept(StateEntry.newBuilder()
+                        .setRevocation(RevokeCertificateRequest.newBuilder().setCertificate(certificate))));
         inPages(
                 acls,
                 ELEMENTS_PER_PAGE,

@@ -62,7 +62,9 @@ final class PeerTlsHandler extends SslHandler {
         OptionalInt certified = tls.brokerIdOf(engine().getSession());
         if (!certified.equals(OptionalInt.of(brokerId))) {
             throw new IllegalArgumentException("Expected the certificate of broker " + brokerId + ", but it is "
-                    + (certified.isPresent() ? "that of broker " + certified.getAsInt() : "not a broker certificate"));
+                    + (certified.isPresent()
+                            ? "that of broker " + certified.getAsInt()
+                            : "not a broker certificate, or is revoked"));
         }
     }
 
@@ -85,6 +87,9 @@ final class PeerTlsHandler extends SslHandler {
             }
         }
         super.channelRead(ctx, message);
+        if (handshakeFuture().isSuccess() && engine().isInboundDone()) {
+            var unused = ctx.close(); // after close_notify, or because the peer's certificate was revoked
+        }
     }
 
     /**

@@ -1,0 +1,123 @@
+package io.millrace.cli.security;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.client.MillraceClient;
+import io.millrace.protocol.security.CertificateId;
+import io.millrace.protocol.security.Pem;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The {@code millrace security} commands that manage a cluster's revoked certificates. */
+final class RevocationCommands {
+
+    private RevocationCommands() {}
+
+    private abstract static class CertificateCommand extends ClientCommand {
+        @Parameters(arity = "0..1", paramLabel = "FILE", description = "The certificate, in PEM format.")
+        private @Nullable Path file;
+
+        @Option(names = "--serial", paramLabel = "HEX", description = "A serial number of any issuer, instead of FILE.")
+        private @Nullable String serial;
+
+        @SuppressWarnings("NullAway.Init") // Set by validate.
+        CertificateId certificate;
+
+        CertificateCommand(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected final void validate() {
+            try {
+                if (file == null && serial != null) {
+                    certificate = CertificateId.parse(serial, "");
+                } else if (file != null && serial == null) {
+                    X509Certificate first = Pem.readCertificates(file).get(0);
+                    if (first.getBasicConstraints() >= 0) {
+                        throw usageError(file + " is the certificate of a CA, which cannot be revoked; replace the CA");
+                    }
+                    certificate = CertificateId.of(first);
+                } else {
+                    throw usageError("expected either FILE or --serial");
+                }
+            } catch (IOException | IllegalArgumentException e) {
+                throw usageError(String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    @Command(
+            name = "revoke",
+            mixinStandardHelpOptions = true,
+            description = "Revoke a broker or client certificate, and close the connections that use it.",
+            footer = {"", "Example:", "  millrace security revoke prod/client-billing/cert.pem"})
+    static final class Revoke extends CertificateCommand {
+        @Option(names = "--force", description = "Revoke it even if a live broker uses it.")
+        private boolean force;
+
+        Revoke(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            client.security().revokeCertificate(certificate, force);
+            console.report("revoked certificate " + certificate.serialNumber() + "\n");
+        }
+    }
+
+    @Command(name = "unrevoke", mixinStandardHelpOptions = true, description = "Accept a revoked certificate again.")
+    static final class Unrevoke extends CertificateCommand {
+        Unrevoke(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            client.security().unrevokeCertificate(certificate);
+            console.report("certificate " + certificate.serialNumber() + " is not revoked\n");
+        }
+    }
+
+    @Command(name = "list-revoked", mixinStandardHelpOptions = true, description = "List the revoked certificates.")
+    static final class ListRevoked extends ClientCommand {
+        @Option(names = "--json", description = "Print JSON instead of a table.")
+        private boolean json;
+
+        ListRevoked(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            List<CertificateId> revoked = client.security().listRevokedCertificates();
+            Table table = new Table("SERIAL", "ISSUER");
+            revoked.forEach(
+                    entry -> table.row(entry.serialNumber(), entry.issuer().isEmpty() ? "*" : entry.issuer()));
+            console.print(json ? Json.line(out -> write(out, revoked)) : table.toString());
+        }
+
+        private static void write(JsonGenerator out, List<CertificateId> revoked) throws IOException {
+            out.writeStartObject();
+            out.writeArrayFieldStart("certificates");
+            for (CertificateId entry : revoked) {
+                out.writeStartObject();
+                out.writeStringField("serialNumber", entry.serialNumber());
+                out.writeStringField("issuer", entry.issuer());
+                out.writeEndObject();
+            }
+            out.writeEndArray();
+            out.writeEndObject();
+        }
+    }
+}
