@@ -150,7 +150,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                                 shared.liveSettings(),
                                 backend,
                                 readiness,
-                                resources.metrics().clientPort()),
+                                resources.metrics().clientPort(),
+                                resources.metrics().capacities()),
                 (binding, failure) -> failure == null
                         ? Event.CLIENT_PORT_BOUND
                         : new BindFailed(

@@ -1,12 +1,11 @@
 package io.millrace.broker;
 
-import io.millrace.broker.capacity.WorkBacklog;
-import io.millrace.broker.listener.net.FrameQueue;
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
 import io.millrace.broker.api.Apis;
+import io.millrace.broker.capacity.CapacityRegistry;
+import io.millrace.broker.capacity.WorkBacklog;
 import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.ReplicationNetwork;
 import io.millrace.broker.config.BrokerSettings;
@@ -20,6 +19,7 @@ import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.ClientTls;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionLimits;
+import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.stream.NativeProtocol;
 import io.millrace.broker.observability.health.FileDescriptors;
 import io.millrace.broker.observability.health.Readiness;
@@ -27,6 +27,7 @@ import io.millrace.broker.observability.metrics.ClientPortMeters;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.raft.transport.PeerConnections;
 import java.io.Closeable;
 import java.net.InetSocketAddress;
@@ -71,14 +72,25 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
 
     /** Opens the client port. A graceful shutdown closes it and drains the requests in flight. */
     CompletionStage<InetSocketAddress> serveClients(
-            ActorSystem<?> system, LiveSettings live, Apis apis, Readiness readiness, ClientPortMeters meters) {
-        var queues = new FrameQueue.Shared(ClientDispatchers.requests(system), new WorkBacklog("unparsed_request_bytes", 2 * live.get().clientListener().limits().receiveBytesMax()));
-List<ClientProtocol> protocols = List.of(
-                new GrpcServer(system, live, apis, readiness::isReady),
-                new NativeProtocol(apis, live.get(), queues),
-                new KafkaProtocol(apis, live, queues, meters));
+            ActorSystem<?> system,
+            LiveSettings live,
+            Apis apis,
+            Readiness readiness,
+            ClientPortMeters meters,
+            CapacityRegistry capacities) {
+        var queues = new FrameQueue.Shared(
+                ClientDispatchers.requests(system),
+                new WorkBacklog(
+                        "unparsed_request_bytes",
+                        2 * live.get().clientListener().limits().receiveBytesMax()));
+        GrpcServer grpc = new GrpcServer(system, live, apis, readiness::isReady);
+        List<ClientProtocol> protocols = List.of(
+                grpc, new NativeProtocol(apis, live.get(), queues), new KafkaProtocol(apis, live, queues, meters));
+
         registerMeters(meters, protocols);
-        clients.connections().setQuota(apis.quotas().connections());
+        clients.connections().setQuota(apis.quotas().connections(), apis.quotas()::owner);
+        clients.connections().registerCapacities(capacities);
+        capacities.register(grpc::usage);
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
             apis.quotas().stop();

@@ -1,10 +1,9 @@
 package io.millrace.broker;
 
-import akka.actor.typed.DispatcherSelector;
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -13,6 +12,8 @@ import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.CapacityRegistry;
 import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
@@ -58,6 +59,7 @@ import io.millrace.broker.security.quota.QuotaScheduler;
 import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.raft.transport.PeerRoute;
 import io.millrace.protocol.Version;
@@ -70,6 +72,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /**
  * The wiring of the services that handle requests from clients and operators, on top of the {@link CoreServices}:
@@ -134,7 +137,7 @@ final class RequestServices {
                 .connect(new SchedulerEffects(
                         topics::metadata, payloads, producer, topicChanges, core.backgroundWork()));
         ResponseMemoryPool responseMemory =
-                new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
+                new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax(), quotas::owner);
 
         GroupLagCache lags = GroupLagCache.of(groups, this::isLedLocally, SharedState::monotonicMillis);
         Apis.Backend backend = new Apis.Backend(
@@ -167,17 +170,15 @@ final class RequestServices {
         resources.metrics().requests().registerAuthenticationFailures(ClusterAuthenticator.MECHANISMS);
         Apis apis = Apis.create(liveSettings, backend, ClientDispatchers.requests(system));
         registerGauges(gateway, apis, health, lags);
-List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::filterBacklog).forEach(resources.metrics().capacities()::register);
+        List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::filterBacklog)
+                .forEach(resources.metrics().capacities()::register);
+        BrowserSessions sessions = new BrowserSessions(
+                settings.brokerId() + "-" + settings.http().advertised().port(), SharedState::monotonicMillis);
+        registerCapacities(gateway, apis, sessions);
         resources
                 .management()
                 .initialize(new ManagementBackend.Components(
-                        apis,
-                        resources.readiness(),
-                        settings.http().allowsChanges(),
-                        new BrowserSessions(
-                                settings.brokerId() + "-"
-                                        + settings.http().advertised().port(),
-                                SharedState::monotonicMillis)));
+                        apis, resources.readiness(), settings.http().allowsChanges(), sessions));
         return new Started(apis, health);
     }
 
@@ -249,7 +250,8 @@ List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::f
                 () -> liveSettings.get().clientListener().pendingBytesMax(),
                 () -> liveSettings.get().clientListener().pendingRequestsMax(),
                 resources.metrics().requests(),
-                startTracer(), ClientDispatchers.requests(context.getSystem()));
+                startTracer(),
+                ClientDispatchers.requests(context.getSystem()));
     }
 
     private WriteTracer startTracer() {
@@ -289,7 +291,10 @@ List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::f
         return new InspectionService(
                 shared.leaders(),
                 core.leaderDirectory(),
-                context.spawn(ReplicaInspector.create(core.replicas()), "replica-inspector", DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)),
+                context.spawn(
+                        ReplicaInspector.create(core.replicas()),
+                        "replica-inspector",
+                        DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)),
                 behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()));
     }
 
@@ -325,6 +330,20 @@ List.<Supplier<CapacityUsage>>of(reader::usage, producer::usage, apis.fetch()::f
                 resources.connections().peers()::routes,
                 shared.clocks());
         return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
+    }
+
+    private void registerCapacities(PartitionGateway gateway, Apis apis, BrowserSessions sessions) {
+        CapacityRegistry registry = resources.metrics().capacities();
+        registry.register(sessions::usage);
+        Stream<Capacity> ofApis = Stream.of(
+                apis.responseMemory().capacity(),
+                apis.fetch().capacity(),
+                apis.consume().capacity(),
+                apis.queues().streams().capacity(),
+                apis.traces().capacity(),
+                apis.security().capacity(),
+                apis.admin().capacity());
+        Stream.concat(gateway.capacities().stream(), ofApis).forEach(capacity -> registry.register(capacity::usage));
     }
 
     private void registerGauges(PartitionGateway gateway, Apis apis, HealthService health, GroupLagCache lags) {

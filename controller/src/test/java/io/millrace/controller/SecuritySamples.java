@@ -3,6 +3,7 @@ package io.millrace.controller;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.User;
 import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
@@ -52,6 +53,7 @@ public final class SecuritySamples {
                         Principal.user("a:b"),
                         new Quota(OptionalLong.of(1L << 40), OptionalLong.empty(), OptionalInt.of(3))),
                 new SecurityChange.AlterCredentials(
-                        by("alice"), "alice", List.of(credential("last")), List.of(ScramMechanism.SCRAM_SHA_256)));
+                        by("alice"), "alice", List.of(credential("last")), List.of(ScramMechanism.SCRAM_SHA_256)),
+                new SecurityChange.SetRevoked(new CertificateId("1f", "CN=ca"), true));
     }
 }

@@ -154,6 +154,7 @@ class BackupTest {
         from.security().createUser("alice", "her password");
         cli(source, 0, "acl add --principal alice --producer --topic in");
         cli(source, 0, "acl add --principal mallory --deny --operation read --topic in");
+        cli(source, 0, "security revoke --serial 00:AB:CD");
         cli(source, 0, "quota set alice --connections 7");
         cli(source, 0, "quota set bob --connections 7");
         cli(target, 0, "quota set bob --connections 9");
@@ -165,6 +166,7 @@ class BackupTest {
 
         assertThat(restore(0, "")).contains("kept the existing user admin", "kept the existing quota of User:bob");
 
+        assertThat(cli(target, 0, "security list-revoked")).contains("abcd");
         for (String id : List.of(delayed, half)) {
             assertThat(to.scheduler().describe(id, true))
                     .isEqualTo(from.scheduler().describe(id, true));

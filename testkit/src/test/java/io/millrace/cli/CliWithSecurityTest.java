@@ -111,12 +111,22 @@ class CliWithSecurityTest {
     }
 
     @Test
-    void issuedCertificateAuthenticates() {
+    void issuedCertificateAuthenticatesUnlessItIsRevoked() throws IOException {
         cli(0, "security issue-client " + files.path() + " billing");
         Path own = files.path().resolve("client-billing");
 
         assertThat(cli(0, "whoami --tls-cert " + own.resolve("cert.pem") + " --tls-key " + own.resolve("key.pem")))
                 .isEqualTo("User:billing (certificate)\n");
+
+        String whoami = "whoami --tls-cert " + own.resolve("cert.pem") + " --tls-key " + own.resolve("key.pem");
+        change("security revoke " + own.resolve("cert.pem"));
+        assertThat(cli(1, whoami)).contains("certificate");
+        change("security unrevoke --serial "
+                + json("security list-revoked")
+                        .at("/certificates/0/serialNumber")
+                        .asText());
+        cli(0, whoami);
+        assertThat(cli(2, "security revoke " + files.caFile())).contains("replace the CA");
     }
 
     @Test

@@ -205,7 +205,7 @@ public record Apis(
                 backend.health(),
                 settings.diskReserve(),
                 backend.disk());
-        ConsumeApi consume = new ConsumeApi(backend.topics(), groups, fetch, errors);
+        ConsumeApi consume = new ConsumeApi(access, backend.topics(), groups, fetch, errors);
         InspectionApi inspection = new InspectionApi(
                 access,
                 groups,

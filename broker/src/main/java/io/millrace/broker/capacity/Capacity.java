@@ -56,6 +56,23 @@ public final class Capacity {
         return allowed;
     }
 
+    /**
+     * Counts an amount that is in use only temporarily, such as by a request.
+     *
+     * @throws io.millrace.broker.error.ApiException OVERLOADED if the owner may not take it
+     */
+    public void acquire(Owner owner, long amount) {
+        if (!tryAdd(owner, amount)) {
+            throw overloaded(owner, 0).asException();
+        }
+    }
+
+    /** Returns the retriable error for an owner that may take no more. {@code limitBytes} is 0 for other units. */
+    public ApiError overloaded(Owner owner, long limitBytes) {
+        String subject = owner.exempt() ? "this broker has reached" : "the principal has used its fair share of";
+        return new ApiError.Overloaded(subject + " the limit of " + limit.getAsLong() + " " + name, limitBytes);
+    }
+
     /** Returns how much more the owner may take. It is never negative. */
     public synchronized long available(Owner owner) {
         long own = heldBy(owner);

@@ -1,12 +1,12 @@
 package io.millrace.broker.routing;
 
-import java.util.concurrent.Executor;
 import akka.actor.typed.ActorRef;
-import io.millrace.broker.error.ApiError;
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 
@@ -18,17 +18,18 @@ public final class PartitionGateway {
     private final List<ActorRef<RequestRouter.Command>> routers;
     private final LongSupplier clockMillis;
     private final LongSupplier pendingBytesMax;
-    private final IntSupplier pendingRequestsMax;
     private final RequestListener listener;
     private final WriteTracer tracer;
-private final Executor executor;
-    private final AtomicLong pendingBytes = new AtomicLong();
+    private final Executor executor;
+
+    private final Owner owner;
+    private final Capacity pendingBytes;
     /**
      * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
      */
-    private final AtomicInteger pendingFetches = new AtomicInteger();
+    private final Capacity pendingFetches;
 
-    private final AtomicInteger pendingOthers = new AtomicInteger();
+    private final Capacity pendingOthers;
 
     /**
      * Creates a gateway. Both limits are read for each request.
@@ -52,14 +53,40 @@ private final Executor executor;
             LongSupplier pendingBytesMax,
             IntSupplier pendingRequestsMax,
             RequestListener listener,
-            WriteTracer tracer, Executor executor) {
+            WriteTracer tracer,
+            Executor executor) {
         this.routers = List.copyOf(routers);
         this.clockMillis = clockMillis;
         this.pendingBytesMax = pendingBytesMax;
-        this.pendingRequestsMax = pendingRequestsMax;
         this.listener = listener;
         this.tracer = tracer;
-this.executor = executor;
+        this.executor = executor;
+        this.owner = Owner.NONE;
+        this.pendingBytes = new Capacity("pending_bytes", pendingBytesMax);
+        this.pendingFetches = new Capacity("pending_fetches", pendingRequestsMax::getAsInt);
+        this.pendingOthers = new Capacity("pending_requests", pendingRequestsMax::getAsInt);
+    }
+
+    private PartitionGateway(PartitionGateway shared, Owner owner) {
+        this.routers = shared.routers;
+        this.clockMillis = shared.clockMillis;
+        this.pendingBytesMax = shared.pendingBytesMax;
+        this.listener = shared.listener;
+        this.tracer = shared.tracer;
+        this.executor = shared.executor;
+        this.pendingBytes = shared.pendingBytes;
+        this.pendingFetches = shared.pendingFetches;
+        this.pendingOthers = shared.pendingOthers;
+        this.owner = owner;
+    }
+
+    /** Returns a view whose requests count against a principal's fair share of the limits. */
+    public PartitionGateway as(Owner principal) {
+        return new PartitionGateway(this, principal);
+    }
+
+    public List<Capacity> capacities() {
+        return List.of(pendingBytes, pendingFetches, pendingOthers);
     }
 
     /** Returns the current time on the clock that deadlines use. */
@@ -96,15 +123,12 @@ this.executor = executor;
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
         PartitionCall call = new PartitionCall(target, request, deadlineMillis, requiredLeader, router, executor);
         int size = request.sizeBytes();
-        int requestsMax = pendingRequestsMax.getAsInt();
-        long bytesMax = pendingBytesMax.getAsLong();
-        AtomicInteger pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
-        if (pending.incrementAndGet() > requestsMax) {
-            pending.decrementAndGet();
-            call.fail(new ApiError.Overloaded(requestsMax + " requests are pending on this broker", 0));
-        } else if (pendingBytes.addAndGet(size) > bytesMax) {
-            release(pending, size);
-            call.fail(new ApiError.Overloaded("too many bytes are pending on this broker", bytesMax));
+        Capacity pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
+        if (!pending.tryAdd(owner, 1)) {
+            call.fail(pending.overloaded(owner, 0));
+        } else if (size > 0 && !pendingBytes.tryAdd(owner, size)) {
+            pending.add(owner, -1);
+            call.fail(pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()));
         } else {
             // Register the callback before the router gets the call, so that no completion is missed. The returned
             // stage is not needed.
@@ -127,25 +151,25 @@ this.executor = executor;
      * @throws io.millrace.broker.error.ApiException OVERLOADED if too many bytes are pending
      */
     public Runnable hold(int bytes) {
-        long bytesMax = pendingBytesMax.getAsLong();
-        if (pendingBytes.addAndGet(bytes) > bytesMax) {
-            pendingBytes.addAndGet(-bytes);
-            throw new ApiError.Overloaded("too many bytes are pending on this broker", bytesMax).asException();
+        if (!pendingBytes.tryAdd(owner, bytes)) {
+            throw pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()).asException();
         }
         AtomicInteger held = new AtomicInteger(bytes);
-        return () -> pendingBytes.addAndGet(-held.getAndSet(0));
+        return () -> pendingBytes.add(owner, -held.getAndSet(0));
     }
 
-    private void release(AtomicInteger pending, int size) {
-        pending.decrementAndGet();
-        pendingBytes.addAndGet(-size);
+    private void release(Capacity pending, int size) {
+        pending.add(owner, -1);
+        if (size > 0) {
+            pendingBytes.add(owner, -size);
+        }
     }
 
     public long pendingBytes() {
-        return pendingBytes.get();
+        return pendingBytes.used();
     }
 
     public int pendingRequests() {
-        return pendingFetches.get() + pendingOthers.get();
+        return (int) (pendingFetches.used() + pendingOthers.used());
     }
 }

@@ -5,6 +5,7 @@ import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.error.ApiError;
@@ -314,5 +315,9 @@ public final class AdminApi {
 
     private Duration timeout(RequestContext context) {
         return Duration.ofMillis(timeouts.timeoutMillis(context, TIMEOUT));
+    }
+
+    public Capacity capacity() {
+        return autoCreator.creations;
     }
 }

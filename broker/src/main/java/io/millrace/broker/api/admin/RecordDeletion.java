@@ -59,7 +59,8 @@ public final class RecordDeletion {
                     .asException();
         }
         long deadline = gateway.nowMillis() + timeouts.timeoutMillis(context);
-        return gateway.send(target, new PartitionRequest.DeleteRecords(request.getBeforeOffset()), deadline)
+        return gateway.as(access.owner(context))
+                .send(target, new PartitionRequest.DeleteRecords(request.getBeforeOffset()), deadline)
                 .response()
                 .thenApply(reply -> DeleteRecordsResponse.newBuilder()
                         .setLogStartOffset(((PartitionReply.Offsets) reply).logStartOffset())

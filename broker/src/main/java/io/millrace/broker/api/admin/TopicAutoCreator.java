@@ -2,6 +2,8 @@ package io.millrace.broker.api.admin;
 
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.protocol.TopicName;
@@ -21,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class TopicAutoCreator {
     static final int IN_PROGRESS_MAX = 64;
+
+    final Capacity creations = new Capacity("automatic_topic_creations", IN_PROGRESS_MAX);
 
     private final AccessControl access;
     private final BooleanSupplier isEnabled;
@@ -49,10 +53,10 @@ final class TopicAutoCreator {
             CompletableFuture<Boolean> earlier = inProgress.get(topic);
             if (earlier != null) {
                 return earlier.copy();
-            } else if (inProgress.size() >= IN_PROGRESS_MAX) {
-                throw new ApiError.Overloaded(IN_PROGRESS_MAX + " topics are being created automatically", 0)
-                        .asException();
             }
+            Owner owner = access.owner(context);
+            creations.acquire(owner, 1);
+            var unused = attempt.whenComplete((created, thrown) -> creations.add(owner, -1));
             inProgress.put(topic, attempt);
         }
         try {

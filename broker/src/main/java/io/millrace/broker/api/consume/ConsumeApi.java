@@ -7,8 +7,10 @@ import io.millrace.broker.api.group.GroupApi;
 import io.millrace.broker.api.memory.ResponseBacklog;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Capacity;
 import io.millrace.protocol.v1.ConsumeRequest;
 import io.millrace.protocol.v1.ConsumeResponse;
 import java.util.concurrent.CompletionStage;
@@ -26,14 +28,16 @@ public final class ConsumeApi {
     private final GroupApi groups;
     private final FetchApi fetch;
     private final ExceptionMapper errors;
-    private final OpenStreams streams =
-            new OpenStreams("Consume", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM);
+    private final OpenStreams streams;
 
-    public ConsumeApi(TopicLookup topics, GroupApi groups, FetchApi fetch, ExceptionMapper errors) {
+    public ConsumeApi(
+            AccessControl access, TopicLookup topics, GroupApi groups, FetchApi fetch, ExceptionMapper errors) {
         this.topics = topics;
         this.groups = groups;
         this.fetch = fetch;
         this.errors = errors;
+        this.streams = new OpenStreams(
+                "consume_streams", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM, access::owner);
     }
 
     /**
@@ -48,7 +52,6 @@ public final class ConsumeApi {
             ResponseMemoryPool.Account memory,
             ResponseBacklog backlog) {
         topics.metadata(); // throws if this broker is not ready
-        streams.checkCapacity();
         return requests.via(new ConsumeStage(groups, fetch, errors, caller, memory, backlog, streams));
     }
 
@@ -60,5 +63,9 @@ public final class ConsumeApi {
     /** Fails all current and future streams with a retriable error. The stage completes when they have left. */
     public CompletionStage<Void> stop() {
         return streams.stop().completeOnTimeout(null, STOP_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    public Capacity capacity() {
+        return streams.capacity();
     }
 }

@@ -117,7 +117,15 @@ final class ConsumeStage extends GraphStage<FlowShape<ConsumeRequest, ConsumeRes
         @Override
         public void preStart() {
             setKeepGoing(true);
-            streams.add(ended, () -> events.invoke(() -> abort(ApiError.BrokerNotReady.STOPPING.asException())));
+            try {
+                streams.add(
+                        caller,
+                        ended,
+                        () -> events.invoke(() -> abort(ApiError.BrokerNotReady.STOPPING.asException())));
+            } catch (ApiException full) {
+                failStage(full);
+                return;
+            }
             scheduleWithFixedDelay("tick", TICK, TICK);
             pull(in);
         }

@@ -1,46 +1,47 @@
 package io.millrace.broker.api.consume;
 
-import io.millrace.broker.error.ApiError;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 
 /** The streams of one gRPC method, so that a shutdown can end them. Thread-safe. */
 public final class OpenStreams {
     private record Entry(CompletableFuture<Void> ended, Runnable stop) {}
 
     private final Set<Entry> entries = ConcurrentHashMap.newKeySet();
-    private final String method;
-    private final long streamsMax;
+    private final Capacity capacity;
+    private final Function<RequestContext, Owner> owners;
     private volatile boolean stopping;
 
-    public OpenStreams(String method, long streamsMax) {
-        this.method = method;
-        this.streamsMax = streamsMax;
+    public OpenStreams(String name, long streamsMax, Function<RequestContext, Owner> owners) {
+        this.capacity = new Capacity(name, streamsMax);
+        this.owners = owners;
+    }
+
+    public Capacity capacity() {
+        return capacity;
     }
 
     /**
-     * Checks that another stream may start. A stream outlives its call while it leaves its group, so the listener's
-     * limit on calls is not enough. Streams that start concurrently can exceed the limit slightly.
-     *
-     * @throws io.millrace.broker.error.ApiException OVERLOADED at the limit
-     */
-    public void checkCapacity() {
-        if (entries.size() >= streamsMax) {
-            throw new ApiError.Overloaded("this broker's heap allows " + streamsMax + " " + method + " streams", 0)
-                    .asException();
-        }
-    }
-
-    /**
-     * Adds a stream until {@code ended} completes.
+     * Adds a stream until {@code ended} completes. A stream outlives its call while it leaves its group, so the
+     * listener's limit on calls is not enough.
      *
      * @param stop asks the stream to end; may be called twice, from any thread
+     * @throws io.millrace.broker.error.ApiException OVERLOADED at the limit
      */
-    public void add(CompletableFuture<Void> ended, Runnable stop) {
+    public void add(RequestContext caller, CompletableFuture<Void> ended, Runnable stop) {
+        Owner owner = owners.apply(caller);
+        capacity.acquire(owner, 1);
         Entry entry = new Entry(ended, stop);
         entries.add(entry);
-        var unused = ended.thenRun(() -> entries.remove(entry));
+        var unused = ended.thenRun(() -> {
+            entries.remove(entry);
+            capacity.add(owner, -1);
+        });
         if (stopping) {
             stop.run();
         }

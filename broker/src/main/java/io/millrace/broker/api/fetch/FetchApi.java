@@ -1,7 +1,5 @@
 package io.millrace.broker.api.fetch;
 
-import io.millrace.broker.capacity.CapacityUsage;
-import io.millrace.partition.dispatch.Tenant;
 import akka.NotUsed;
 import akka.stream.javadsl.Merge;
 import akka.stream.javadsl.Source;
@@ -16,6 +14,9 @@ import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.CapacityUsage;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionCall;
@@ -24,6 +25,7 @@ import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.security.quota.RateQuota;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.TopicName;
@@ -52,7 +54,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -79,9 +80,8 @@ public final class FetchApi {
     private final ResponseMemoryPool responseMemory;
     private final ReadableEnds ends;
     private final ReadFilters filters = new ReadFilters();
-    private final int subscriptionsMax =
-            (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SUBSCRIPTION);
-    private final Semaphore subscriptions = new Semaphore(subscriptionsMax);
+    private final Capacity subscriptions =
+            new Capacity("subscribed_partitions", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_SUBSCRIPTION);
     /** The executor for work that must not block the router's thread, which serves many requests. */
     private final Executor executor;
 
@@ -121,17 +121,12 @@ public final class FetchApi {
      */
     public ReadContext open(RequestContext caller, boolean zeroCopy) {
         return new ReadContext(
-                caller,
-                gateway,
-                ends,
-                quota,
-                responseMemory.open(caller.connection().key()),
-                zeroCopy);
+                caller, gateway.as(access.owner(caller)), ends, quota, responseMemory.open(caller), zeroCopy);
     }
 
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
-        return new ReadContext(caller, gateway, ends, quota, account, false);
+        return new ReadContext(caller, gateway.as(access.owner(caller)), ends, quota, account, false);
     }
 
     /** Returns how many times a filter has failed on a record. */
@@ -139,10 +134,10 @@ public final class FetchApi {
         return filters.failures();
     }
 
-/** Returns the reads that wait for their filters. */
-public CapacityUsage filterBacklog() {
-return filters.usage();
-}
+    /** Returns the reads that wait for their filters. */
+    public CapacityUsage filterBacklog() {
+        return filters.usage();
+    }
 
     /** Fetches once. The response is charged to the context's account until that is closed. */
     public CompletionStage<FetchResponse> fetch(FetchRequest request, ReadContext context) {
@@ -334,7 +329,10 @@ return filters.usage();
                 },
                 exceptionMapper::toApiError);
         CompletionStage<List<MultiPartitionFetch.Outcome>> outcomes = multiFetch.start();
-        CompletableFuture.delayedExecutor(SLOW_PARTITION_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(executor))
+        CompletableFuture.delayedExecutor(
+                        SLOW_PARTITION_TIMEOUT_MILLIS,
+                        TimeUnit.MILLISECONDS,
+                        Tenant.current().on(executor))
                 .execute(multiFetch::skipSlowPartitions);
         return outcomes.thenApplyAsync(
                 all -> response(
@@ -453,14 +451,12 @@ return filters.usage();
                         .source())
                 .toList();
         int count = partitions.size();
-        if (!subscriptions.tryAcquire(count)) {
-            throw new ApiError.Overloaded("this broker's heap allows " + subscriptionsMax + " subscribed partitions", 0)
-                    .asException();
-        }
+        Owner owner = access.owner(context.caller());
+        subscriptions.acquire(owner, count);
         return merged(partitions)
                 .via(new OutboundResponse.SendStage<>())
                 .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, () -> {
-                    subscriptions.release(count);
+                    subscriptions.add(owner, -count);
                     context.close();
                 }));
     }
@@ -482,7 +478,8 @@ return filters.usage();
                 request.hasTimestampMillis() ? OptionalLong.of(request.getTimestampMillis()) : OptionalLong.empty();
         ReadMode mode = mode(request.getReadFrom(), request.getLinearizable(), request.getIsolation());
         long deadline = gateway.nowMillis() + timeouts.timeoutMillis(context);
-        return gateway.send(target, new PartitionRequest.Offsets(timestamp, mode), deadline)
+        return gateway.as(access.owner(context))
+                .send(target, new PartitionRequest.Offsets(timestamp, mode), deadline)
                 .response()
                 .thenApply(reply -> response((PartitionReply.Offsets) reply));
     }
@@ -507,5 +504,9 @@ return filters.usage();
             case ANY_REPLICA -> new ReadMode(true, linearizable, readCommitted);
             case UNRECOGNIZED -> throw ReadLimits.invalid("read_from", "unknown value");
         };
+    }
+
+    public Capacity capacity() {
+        return subscriptions;
     }
 }

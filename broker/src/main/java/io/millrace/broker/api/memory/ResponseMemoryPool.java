@@ -1,11 +1,18 @@
 package io.millrace.broker.api.memory;
 
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
+import io.millrace.broker.security.Session;
+import io.millrace.protocol.security.Principal;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The memory budget for responses. Memory is reserved before records are read or written, and is held until the
@@ -13,7 +20,7 @@ import java.util.function.Supplier;
  *
  * <p>A connection may hold an eighth of the free memory, or a single response. Stalled clients therefore leave memory
  * for new ones, and each connection gets more when there are few (Choudhury and Hahne, "Dynamic queue length thresholds
- * for shared-memory packet switches", 1998). Thread-safe.
+ * for shared-memory packet switches", 1998). All connections of a principal share a {@link Capacity}. Thread-safe.
  */
 public final class ResponseMemoryPool {
     private static final int CONNECTION_SHARE_DIVISOR = 8;
@@ -27,7 +34,8 @@ public final class ResponseMemoryPool {
 
     private final LongSupplier bytesMax;
     private final Map<String, Long> connections = new HashMap<>();
-    private long bytes;
+    private final Capacity capacity;
+    private final Function<Principal, Owner> owners;
 
     /**
      * Creates a pool.
@@ -35,43 +43,71 @@ public final class ResponseMemoryPool {
      * @param bytesMax supplies the current limit; read for each response
      */
     public ResponseMemoryPool(LongSupplier bytesMax) {
-        this.bytesMax = bytesMax;
+        this(bytesMax, principal -> Owner.NONE);
     }
 
-    public synchronized long bytes() {
-        return bytes;
+    /** Creates a pool in which each principal has a fair share. */
+    public ResponseMemoryPool(LongSupplier bytesMax, Function<Principal, Owner> owners) {
+        this.bytesMax = bytesMax;
+        this.owners = owners;
+        this.capacity = new Capacity("response_bytes", bytesMax);
+    }
+
+    public Capacity capacity() {
+        return capacity;
+    }
+
+    public long bytes() {
+        return capacity.used();
     }
 
     /** Opens an account for the responses of one call. */
+    public Account open(RequestContext caller) {
+        return new Account(caller.connection().key(), caller.session());
+    }
+
+    /** Opens an account without a principal. */
     public Account open(String connection) {
-        return new Account(connection);
+        return new Account(connection, Session.ANONYMOUS);
     }
 
     /**
      * Returns how many more bytes the connection may reserve.
      *
      * @param heldByResponse the bytes already held for this response; if the connection holds nothing else, it may use
-     *     all free memory
+     *     the rest of its principal's share
      */
-    private long availableFor(String connection, long heldByResponse) {
-        long free = bytesMax.getAsLong() - bytes;
-        long held = connections.getOrDefault(connection, 0L);
-        return held == heldByResponse ? free : free / CONNECTION_SHARE_DIVISOR - held;
+    private long availableFor(Account account, long heldByResponse) {
+        long free = bytesMax.getAsLong() - bytes();
+        long held = connections.getOrDefault(account.connection, 0L);
+        long share = capacity.available(account.owner());
+        return held == heldByResponse ? share : Math.min(share, free / CONNECTION_SHARE_DIVISOR - held);
     }
 
     private void add(String connection, long size) {
-        bytes += size;
+
         connections.merge(connection, size, (held, more) -> held + more == 0 ? null : held + more);
     }
 
     /** The memory held by all responses of one call. */
     public final class Account {
         private final String connection;
+        private final Session session;
+        private @Nullable Owner owner;
         private long held;
         private volatile boolean closed;
 
-        private Account(String connection) {
+        private Account(String connection, Session session) {
             this.connection = connection;
+            this.session = session;
+        }
+
+        /** Resolved on first use, because a Kafka connection opens its account before it authenticates. */
+        private Owner owner() {
+            if (owner == null) {
+                owner = owners.apply(session.principal());
+            }
+            return owner;
         }
 
         public String connection() {
@@ -100,6 +136,7 @@ public final class ResponseMemoryPool {
             if (size != 0 && !closed) {
                 held += size;
                 add(connection, size);
+                capacity.add(owner(), size);
             }
         }
     }
@@ -121,7 +158,7 @@ public final class ResponseMemoryPool {
          */
         public int reserve(int requested) {
             synchronized (ResponseMemoryPool.this) {
-                long available = availableFor(account.connection, held);
+                long available = availableFor(account, held);
                 int granted =
                         (int) Math.min(requested, Math.max(RESERVATION_BYTES_MIN, available / RESPONSE_SHARE_DIVISOR));
                 hold(held + granted, available);
@@ -137,7 +174,7 @@ public final class ResponseMemoryPool {
          */
         public void resize(long size) {
             synchronized (ResponseMemoryPool.this) {
-                hold(size, availableFor(account.connection, held));
+                hold(size, size > held ? availableFor(account, held) : 0);
             }
         }
 

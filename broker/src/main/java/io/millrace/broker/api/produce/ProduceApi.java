@@ -101,12 +101,12 @@ public final class ProduceApi {
 
     /** Starts a sequence of writes, such as a stream or a connection. The caller must close the context. */
     public WriteContext open(RequestContext caller) {
-        return open(caller, responseMemory.open(caller.connection().key()));
+        return open(caller, responseMemory.open(caller));
     }
 
     /** Starts a sequence of writes whose responses are charged to an account that the listener has opened. */
     public WriteContext open(RequestContext caller, ResponseMemoryPool.Account account) {
-        return new WriteContext(caller, gateway, pending, account);
+        return new WriteContext(caller, gateway.as(access.owner(caller)), pending, account);
     }
 
     /** Writes one request. The response is charged to the context's account until that is closed. */

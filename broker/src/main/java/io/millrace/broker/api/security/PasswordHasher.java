@@ -1,12 +1,13 @@
 package io.millrace.broker.api.security;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.security.ScramCredential;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
@@ -17,6 +18,8 @@ import java.util.concurrent.TimeUnit;
 final class PasswordHasher {
     private static final int WAITING_MAX = 128;
     private static final long IDLE_SECONDS = 5;
+
+    final Capacity waiting = new Capacity("password_hashes", WAITING_MAX);
 
     private final ThreadPoolExecutor executor = new ThreadPoolExecutor(
             1, 1, IDLE_SECONDS, TimeUnit.SECONDS, new ArrayBlockingQueue<>(WAITING_MAX), task -> {
@@ -34,14 +37,19 @@ final class PasswordHasher {
      *
      * @throws io.millrace.broker.error.ApiException if the password is not valid, or if too many are waiting
      */
-    CompletionStage<List<ScramCredential>> hash(String password) {
+    CompletionStage<List<ScramCredential>> hash(String password, Owner owner) {
         try {
             ScramCredential.requireValidPassword(password);
-            return CompletableFuture.supplyAsync(() -> ScramCredential.createAll(password), executor);
+
         } catch (IllegalArgumentException e) {
             throw new ApiError.InvalidRequest("password", String.valueOf(e.getMessage())).asException();
-        } catch (RejectedExecutionException e) {
-            throw new ApiError.Overloaded(WAITING_MAX + " passwords are already waiting to be hashed", 0).asException();
         }
+        waiting.acquire(owner, 1);
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    waiting.add(owner, -1);
+                    return ScramCredential.createAll(password);
+                },
+                executor);
     }
 }

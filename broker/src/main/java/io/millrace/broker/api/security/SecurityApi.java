@@ -3,6 +3,7 @@ package io.millrace.broker.api.security;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.config.SecuritySettings;
 import io.millrace.broker.error.ApiError;
@@ -112,7 +113,7 @@ public final class SecurityApi {
         Map<String, ?> details = Map.of("user", request.getName(), "superUser", request.getSuperUser());
         return changeAccess(context, "create-user", details, () -> {
             String name = SecurityConversions.userName(request.getName());
-            return hasher.hash(request.getPassword()).thenCompose(credentials -> {
+            return hasher.hash(request.getPassword(), access.owner(context)).thenCompose(credentials -> {
                 User user = User.of(name, request.getSuperUser(), credentials);
                 return submit(new SecurityChange.CreateUser(requester(context), user), name, context)
                         .thenApply(done -> CreateUserResponse.newBuilder()
@@ -130,7 +131,7 @@ public final class SecurityApi {
         return changeAccess(context, "alter-user", details, () -> {
             String name = SecurityConversions.userName(request.getName());
             CompletionStage<List<ScramCredential>> hashed = request.hasPassword()
-                    ? hasher.hash(request.getPassword())
+                    ? hasher.hash(request.getPassword(), access.owner(context))
                     : CompletableFuture.completedFuture(List.of());
             return hashed.thenCompose(credentials -> {
                 var change = new SecurityChange.AlterUser(requester(context), name, superUser, credentials);
@@ -397,5 +398,9 @@ public final class SecurityApi {
         if (!settings.enabled()) {
             throw new ApiError.SecurityDisabled().asException();
         }
+    }
+
+    public Capacity capacity() {
+        return hasher.waiting;
     }
 }

@@ -7,7 +7,7 @@ public record QueueApis(
         ShareApi shares = new ShareApi(backend);
         return new QueueApis(
                 shares,
-                new ReceiveApi(shares),
+                new ReceiveApi(backend.access(), shares),
                 new ShareAdminApi(backend),
                 new DeadLetterApi(backend),
                 new ShareBackupApi(backend));

@@ -5,7 +5,9 @@ import akka.stream.javadsl.Source;
 import io.millrace.broker.api.consume.OpenStreams;
 import io.millrace.broker.api.memory.ResponseBacklog;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Capacity;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.ReceiveResponse;
 
@@ -15,11 +17,12 @@ public final class ReceiveApi {
     private static final int HEAP_BYTES_PER_STREAM = 128 << 10;
 
     private final ShareApi shares;
-    private final OpenStreams streams =
-            new OpenStreams("Receive", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM);
+    private final OpenStreams streams;
 
-    ReceiveApi(ShareApi shares) {
+    ReceiveApi(AccessControl access, ShareApi shares) {
         this.shares = shares;
+        this.streams = new OpenStreams(
+                "receive_streams", Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_STREAM, access::owner);
     }
 
     /**
@@ -33,12 +36,15 @@ public final class ReceiveApi {
             RequestContext caller,
             ResponseMemoryPool.Account memory,
             ResponseBacklog backlog) {
-        streams.checkCapacity();
         return requests.via(new ReceiveStage(shares, caller, memory, backlog, streams));
     }
 
     /** Fails all current and future streams with a retriable error. Their consumers keep their leases. */
     public void stop() {
         var unused = streams.stop();
+    }
+
+    public Capacity capacity() {
+        return streams.capacity();
     }
 }

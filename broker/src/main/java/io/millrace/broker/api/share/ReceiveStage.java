@@ -130,7 +130,15 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         @Override
         public void preStart() {
             setKeepGoing(true);
-            streams.add(ended, () -> events.invoke(() -> abort(ApiError.BrokerNotReady.STOPPING.asException())));
+            try {
+                streams.add(
+                        caller,
+                        ended,
+                        () -> events.invoke(() -> abort(ApiError.BrokerNotReady.STOPPING.asException())));
+            } catch (ApiException full) {
+                failStage(full);
+                return;
+            }
             scheduleWithFixedDelay("tick", TICK, TICK);
             pull(in);
         }

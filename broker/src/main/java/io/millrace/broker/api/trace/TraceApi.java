@@ -5,9 +5,10 @@ import static io.millrace.broker.api.group.GroupRequestValidator.check;
 import io.millrace.broker.api.inspection.InspectionApi;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.share.ShareBackend;
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.share.state.ShareReply;
-import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.Bytes;
@@ -20,7 +21,6 @@ import io.millrace.protocol.v1.ListShareMessagesResponse;
 import io.millrace.protocol.v1.MessageTrace;
 import io.millrace.protocol.v1.TraceMessageRequest;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Semaphore;
 
 /** The operations of {@code trace.proto}, which lists their errors. Thread-safe. */
 public final class TraceApi {
@@ -33,7 +33,7 @@ public final class TraceApi {
     private final ShareBackend backend;
     private final GroupCoordinatorClient groups;
     private final InspectionApi inspection;
-    private final Semaphore permits = new Semaphore(TRACES_IN_FLIGHT_MAX);
+    private final Capacity traces = new Capacity("message_traces", TRACES_IN_FLIGHT_MAX);
 
     public TraceApi(ShareBackend backend, GroupCoordinatorClient groups, InspectionApi inspection) {
         this.backend = backend;
@@ -52,14 +52,13 @@ public final class TraceApi {
                 request.hasPartition() ? request.getPartition() : KeyPartitioner.forKey(key, topic.partitionCount());
         PartitionTarget target = backend.topics().partition(topic, partition);
         MessageTracer tracer = new MessageTracer(TraceContext.open(backend, caller), groups, inspection, target);
-        if (!permits.tryAcquire()) {
-            throw new ApiError.Overloaded(TRACES_IN_FLIGHT_MAX + " message traces are in progress", 0).asException();
-        }
+        Owner owner = backend.access().owner(caller);
+        traces.acquire(owner, 1);
         return backend.reader()
                 .offsets(target.key())
                 .thenCompose(
                         log -> request.hasKey() ? tracer.byKey(key, log) : tracer.byOffset(request.getOffset(), log))
-                .whenComplete((trace, thrown) -> permits.release())
+                .whenComplete((trace, thrown) -> traces.add(owner, -1))
                 .thenApply(trace -> trace); // a listener may cancel this stage, which must not skip the release
     }
 
@@ -85,5 +84,9 @@ public final class TraceApi {
                     .ifPresent(topic -> response.addMessages(ShareGroupTracer.unfinished(group, topic, message)));
         }
         return response.build();
+    }
+
+    public Capacity capacity() {
+        return traces;
     }
 }

@@ -272,7 +272,8 @@ public final class TransactionApi {
     public CompletionStage<List<ActiveProducer>> describeProducers(
             String topic, int partition, RequestContext context) {
         access.require(context, Operation.READ, Resource.topic(topic));
-        return gateway.send(target(topic, partition), new PartitionRequest.DescribeProducers(), deadline(context))
+        return gateway.as(access.owner(context))
+                .send(target(topic, partition), new PartitionRequest.DescribeProducers(), deadline(context))
                 .response()
                 .thenApply(reply -> ((PartitionReply.Producers) reply)
                         .producers().stream()

@@ -1,7 +1,5 @@
 package io.millrace.broker.cluster.controller;
 
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -14,6 +12,8 @@ import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.dispatch.ClientDispatchers;
+import io.millrace.partition.dispatch.Tenant;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -311,7 +311,7 @@ public final class ControllerClient {
                 .thenCompose(reply -> reply instanceof ControllerReply.Committed done
                         ? whenAppliedLocally(done, call.deadlineNanos)
                         : CompletableFuture.completedStage(reply))
-.whenCompleteAsync((reply, thrown) -> {}, Tenant.current().on(ClientDispatchers.requests(system)));
+                .whenCompleteAsync((reply, thrown) -> {}, Tenant.current().on(ClientDispatchers.requests(system)));
     }
 
     /**

@@ -62,7 +62,7 @@ public final class CoordinatorClient<C, P> {
         this.topicName = topicName;
         this.messages = messages;
         this.metadata = metadata;
-        this.gateway = gateway;
+        this.gateway = gateway.as(caller);
         this.controller = controller;
         this.caller = caller;
     }

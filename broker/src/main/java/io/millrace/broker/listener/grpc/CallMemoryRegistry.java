@@ -5,6 +5,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
 import io.millrace.broker.api.memory.ResponseBacklog;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import java.util.Map;
 import java.util.concurrent.CancellationException;
@@ -30,11 +31,11 @@ final class CallMemoryRegistry {
     /** Opens an account that is closed when the call ends. Returns the request with the header that refers to it. */
     HttpRequest open(
             HttpRequest request,
-            String connection,
+            RequestContext caller,
             ReceiveMemoryPool.Account receiveMemory,
             CompletionStage<Void> callEnded) {
         String call = Long.toString(lastCallId.incrementAndGet());
-        ResponseMemoryPool.Account account = memory.open(connection);
+        ResponseMemoryPool.Account account = memory.open(caller);
         accounts.put(call, new Entry(account, new ResponseBacklog(receiveMemory)));
         var unused = callEnded.thenRun(() -> {
             accounts.remove(call);

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.grpc;
 
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.ActorSystem;
 import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
@@ -12,11 +11,13 @@ import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.share.ReceiveApi;
+import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.grpc.transport.GrpcMethod;
 import io.millrace.broker.listener.grpc.transport.GrpcTransport;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.BackupService;
@@ -65,7 +66,6 @@ public final class GrpcServer implements ClientProtocol {
 
     /** The heap per open call. An idle stream needs about 18 KiB, so all calls use under a third of the heap. */
     private static final int HEAP_BYTES_PER_CALL = 64 << 10;
-
 
     private final CallMemoryRegistry accounts;
     private final ClusterIdFilter clusterIdFilter;
@@ -173,9 +173,9 @@ public final class GrpcServer implements ClientProtocol {
                 thrown -> GrpcErrors.trailersOf(thrown, apis.errors()),
                 () -> apis.responseMemory().bytes()
                         > live.get().clientListener().responseBytesMax() / 2,
-                ClientDispatchers.requests(system), SystemMaterializer.get(system).materializer());
+                ClientDispatchers.requests(system),
+                SystemMaterializer.get(system).materializer());
     }
-
 
     private List<GrpcMethod> methodsOf(
             ServiceDescription service, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
@@ -189,10 +189,7 @@ public final class GrpcServer implements ClientProtocol {
         boolean carriesRecords = RECORD_METHODS.contains(method.getName());
         return GrpcMethod.of(method, carriesRecords, (request, caller, memory, callEnded) -> {
             HttpRequest identified = CallContexts.attach(request, caller, callEnded);
-            return handler.apply(
-                    carriesRecords
-                            ? accounts.open(identified, caller.connection().key(), memory, callEnded)
-                            : identified);
+            return handler.apply(carriesRecords ? accounts.open(identified, caller, memory, callEnded) : identified);
         });
     }
 
@@ -226,5 +223,9 @@ public final class GrpcServer implements ClientProtocol {
         messages.stop();
         health.stop();
         return drained.runAfterBoth(consume.stop(), () -> {});
+    }
+
+    public CapacityUsage usage() {
+        return transport.usage();
     }
 }

@@ -5,6 +5,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.Cookie;
 import akka.http.javadsl.model.headers.RawHeader;
+import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.security.Session;
 import io.millrace.protocol.security.Principal;
@@ -77,6 +78,15 @@ public final class BrowserSessions {
     /** Returns whether the request has the header that the console always sends, even before a login. */
     static boolean isFromConsole(HttpRequest request) {
         return request.getHeader(TOKEN_HEADER).isPresent();
+    }
+
+    /** Counts only unexpired sessions, because the others stay until they are replaced. */
+    public synchronized CapacityUsage usage() {
+        long now = clockMillis.getAsLong();
+        long active = logins.values().stream()
+                .filter(login -> now < login.expiresMillis())
+                .count();
+        return new CapacityUsage("browser_sessions", active, SESSIONS_MAX, "", 0);
     }
 
     List<HttpEndpoint> endpoints() {

@@ -74,9 +74,7 @@ record HttpTransport(
         return Http.get(system)
                 .serverLayer(settings, Optional.of(connection.remoteAddress()))
                 .atop(normalizing(settings))
-                .atop(tls.map(source -> TLS.create(source::newServerEngine, TLSClosing.eagerClose())
-                                .atop(PlaintextDetector.layer()))
-                        .orElseGet(TLSPlacebo::getInstance))
+                .atop(tls.map(HttpTransport::encrypting).orElseGet(TLSPlacebo::getInstance))
                 .join(socket, Keep.right())
                 .join(handlers.apply(killSwitch))
                 .run(system)
@@ -84,15 +82,22 @@ record HttpTransport(
                 .whenComplete((done, unused) -> onClosed.accept(killSwitch));
     }
 
-    private static BidiFlow<SslTlsOutbound, SslTlsOutbound, SslTlsInbound, SslTlsInbound, NotUsed> normalizing(
+    private static BidiFlow<SslTlsOutbound, SslTlsOutbound, SessionBytes, SslTlsInbound, NotUsed> normalizing(
             ServerSettings settings) {
         var normalizer = new RequestNormalizer(settings.getParserSettings().getMaxHeaderCount());
         return BidiFlow.fromFlows(
                 Flow.of(SslTlsOutbound.class),
-                Flow.of(SslTlsInbound.class)
-                        .collectType(SessionBytes.class)
+                Flow.of(SessionBytes.class)
                         .map(received -> new SessionBytes(received.session(), normalizer.normalize(received.bytes())))
                         .filter(normalized -> normalized.bytes().nonEmpty())
                         .map(SslTlsInbound.class::cast));
+    }
+
+    private static BidiFlow<SslTlsOutbound, ByteString, ByteString, SessionBytes, NotUsed> encrypting(BrokerTls tls) {
+        return BidiFlow.fromFlows(
+                        Flow.of(SslTlsOutbound.class),
+                        Flow.of(SslTlsInbound.class).collectType(SessionBytes.class))
+                .atop(TLS.create(tls::newServerEngine, TLSClosing.eagerClose()))
+                .atop(PlaintextDetector.layer());
     }
 }

@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.http;
 
-import java.util.concurrent.Executor;
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.NotUsed;
 import akka.actor.typed.ActorSystem;
 import akka.http.javadsl.model.AttributeKey;
@@ -32,22 +30,29 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.broker.security.Session;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Resource;
 import java.io.ByteArrayOutputStream;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.Iterator;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -74,7 +79,7 @@ public final class ManagementServer {
     /**
      * The limits of the port.
      *
-     * @param connectionsMax beyond this, the connection whose last request is the oldest is closed
+     * @param connectionsMax beyond this, the principal with the most connections loses its least recently used one
      * @param requestInterval a connection is closed if the headers of its next request are not complete within this
      *     time, which covers both idle and slow clients; it exceeds the duration of the longest operation
      * @param bodiesBytesMax the limit on all partly received bodies
@@ -100,8 +105,8 @@ public final class ManagementServer {
     private final ReceiveMemoryPool bodies;
     private final RateLimitedLog evictions = new RateLimitedLog(LOG);
 
-    /** The open connections, least recently used first. */
-    private final Set<KillSwitch> connections = new LinkedHashSet<>();
+    /** The open connections and the principal of their last request, least recently used first. */
+    private final Map<KillSwitch, Principal> connections = new LinkedHashMap<>();
 
     ManagementServer(
             ActorSystem<?> system,
@@ -176,15 +181,20 @@ public final class ManagementServer {
                 })
                 .mapAsync(1, request -> {
                     markUsed(connection);
-                    return handle(request).thenApply(response -> forBrowsers(request, response));
+                    return handle(request, connection).thenApply(response -> forBrowsers(request, response));
                 });
     }
 
     private synchronized void markUsed(KillSwitch connection) {
-        connections.remove(connection);
-        connections.add(connection);
+        connections.put(connection, Objects.requireNonNullElse(connections.remove(connection), Principal.ANONYMOUS));
         if (connections.size() > limits.connectionsMax()) {
-            KillSwitch oldest = connections.iterator().next();
+            Map<Principal, Integer> counts = new HashMap<>();
+            connections.values().forEach(principal -> counts.merge(principal, 1, Integer::sum));
+            // Among equal elements, max returns the first.
+            KillSwitch oldest = Collections.max(
+                            connections.entrySet(),
+                            Comparator.comparing(entry -> counts.getOrDefault(entry.getValue(), 0)))
+                    .getKey();
             connections.remove(oldest);
             abort(oldest);
             evictions.warn(
@@ -198,6 +208,11 @@ public final class ManagementServer {
         connection.abort(new CancellationException("The connection has exceeded a limit of the HTTP port"));
     }
 
+    private synchronized Session assign(KillSwitch connection, Session session) {
+        connections.replace(connection, session.principal());
+        return session;
+    }
+
     private synchronized void forget(KillSwitch connection) {
         connections.remove(connection);
     }
@@ -208,7 +223,7 @@ public final class ManagementServer {
                 .addHeaders(ConsoleFiles.SECURITY_HEADERS);
     }
 
-    private CompletionStage<HttpResponse> handle(HttpRequest request) {
+    private CompletionStage<HttpResponse> handle(HttpRequest request, KillSwitch connection) {
         Optional<HttpHeader> problem = request.getHeader(RequestNormalizer.MALFORMED);
         if (problem.isPresent()) {
             return CompletableFuture.completedFuture(
@@ -220,6 +235,7 @@ public final class ManagementServer {
         }
         return CompletableFuture.completedFuture(request)
                 .thenCompose(this::authenticate)
+                .thenApply(session -> assign(connection, session))
                 .handle((session, thrown) -> thrown == null
                         ? receiveAndRoute(request.addAttribute(SESSION, session))
                         : CompletableFuture.completedFuture(rejection(request, ApiException.unwrap(thrown))))
@@ -236,15 +252,11 @@ public final class ManagementServer {
         if (loggedIn.isPresent()) {
             return CompletableFuture.completedFuture(loggedIn.get());
         }
-        
-        return authenticator
-                .authenticate(
-                        request.getHeader("Authorization")
-                                .map(HttpHeader::value)
-                                .orElse(""),
-                        request.getAttribute(AttributeKeys.sslSession).map(SslSessionInfo::getSession),
-                        connectionOf(request).remoteAddress())
-                ;
+
+        return authenticator.authenticate(
+                request.getHeader("Authorization").map(HttpHeader::value).orElse(""),
+                request.getAttribute(AttributeKeys.sslSession).map(SslSessionInfo::getSession),
+                connectionOf(request).remoteAddress());
     }
 
     /** Returns the error for a request whose body is not read. The connection cannot be reused after such a body. */
@@ -256,11 +268,16 @@ public final class ManagementServer {
     }
 
     private CompletionStage<HttpResponse> receiveAndRoute(HttpRequest request) {
-        Executor executor = PROBES.contains(request.getUri().path()) ? Runnable::run : callerOf(request).tenant(authenticator).on(ClientDispatchers.requests(system));
-return receiveBody(request).handleAsync((body, thrown) -> thrown == null
-                        ? route(request.withEntity(
-                                HttpEntities.create(request.entity().getContentType(), body)))
-                        : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))), executor)
+        Executor executor = PROBES.contains(request.getUri().path())
+                ? Runnable::run
+                : callerOf(request).tenant(authenticator).on(ClientDispatchers.requests(system));
+        return receiveBody(request)
+                .handleAsync(
+                        (body, thrown) -> thrown == null
+                                ? route(request.withEntity(
+                                        HttpEntities.create(request.entity().getContentType(), body)))
+                                : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))),
+                        executor)
                 .thenCompose(response -> response)
                 .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown)));
     }

@@ -103,8 +103,7 @@ final class RecordEndpoints {
             Apis apis,
             HttpEndpoint.Request request,
             Function<ResponseMemoryPool.Account, CompletionStage<Object>> operation) {
-        ResponseMemoryPool.Account account =
-                apis.responseMemory().open(request.caller().connection().key());
+        ResponseMemoryPool.Account account = apis.responseMemory().open(request.caller());
         return CompletableFuture.completedFuture(account)
                 .thenCompose(operation)
                 .thenApply(content -> stream(Json.bytes(content), account::close))

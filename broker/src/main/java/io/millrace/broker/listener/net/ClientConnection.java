@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.security.quota.ConnectionQuota;
 import io.millrace.partition.net.EventLoops;
@@ -30,6 +31,7 @@ public final class ClientConnection {
     private final PortLimits limits;
 
     private volatile @Nullable SSLSession tlsSession;
+    private volatile @Nullable Owner owner;
     private @Nullable Future<?> timer;
     private ConnectionQuota.@Nullable Lease quotaLease;
     private boolean handshakeCompleted;
@@ -90,7 +92,7 @@ public final class ClientConnection {
     /**
      * Counts this connection against the quota of a principal that has authenticated on it, until it closes.
      *
-     * @throws io.millrace.broker.error.ApiException QUOTA_EXCEEDED if the principal may have no more connections
+     * @throws io.millrace.broker.error.ApiException QUOTA_EXCEEDED or OVERLOADED if the principal may have no more
      */
     public void countFor(Principal principal) {
         ConnectionQuota quota = registry.quota();
@@ -104,6 +106,16 @@ public final class ClientConnection {
             var unused = channel.closeFuture().addListener(closed -> lease.close());
         }
         quotaLease.admit(principal);
+        registry.assign(this, principal);
+    }
+
+    /** Returns the first principal that has authenticated on this connection. */
+    public Optional<Owner> owner() {
+        return Optional.ofNullable(owner);
+    }
+
+    void setOwner(Owner first) {
+        owner = first;
     }
 
     /** Records the start of a request or stream. The connection is not idle until {@link #requestFinished}. */

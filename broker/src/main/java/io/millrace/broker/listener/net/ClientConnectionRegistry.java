@@ -1,9 +1,14 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.CapacityRegistry;
+import io.millrace.broker.capacity.CapacityUsage;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.security.quota.ConnectionQuota;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.protocol.security.Principal;
 import io.netty.channel.Channel;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -19,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import javax.net.ssl.SSLSession;
 import org.jspecify.annotations.Nullable;
@@ -47,13 +53,22 @@ public final class ClientConnectionRegistry {
         /** The connections that have been idle for the receive timeout, roughly the longest idle first. */
         final Set<ClientConnection> idle = new LinkedHashSet<>();
 
+        /** The connections that have authenticated. */
+        final Capacity shares;
+
+        Group(String name, long limit) {
+            shares = new Capacity(name, limit);
+        }
+
         void add(ClientConnection connection) {
             all.add(connection);
             unused.add(connection);
         }
 
         void remove(ClientConnection connection) {
-            all.remove(connection);
+            if (all.remove(connection)) {
+                connection.owner().ifPresent(owner -> shares.add(owner, -1));
+            }
             markUsed(connection);
         }
 
@@ -70,10 +85,11 @@ public final class ClientConnectionRegistry {
     private final ReceiveMemoryPool receiveMemory;
     private final Map<CloseCause, CloseStatistics> closes = new EnumMap<>(CloseCause.class);
     private final Map<String, AtomicInteger> countByProtocol = new ConcurrentHashMap<>();
-    private final Group port = new Group();
+    private final Group port;
     private final Map<InetAddress, Group> byAddress = new HashMap<>();
 
     private volatile @Nullable ConnectionQuota quota;
+    private volatile Function<Principal, Owner> owners = principal -> Owner.NONE;
 
     /**
      * Creates an empty registry.
@@ -83,6 +99,7 @@ public final class ClientConnectionRegistry {
     public ClientConnectionRegistry(PortLimits limits, long descriptorsMax) {
         this.limits = limits;
         this.connectionsMax = Math.min(limits.connectionsMax(), descriptorsMax);
+        this.port = new Group("client_connections", connectionsMax);
         this.receiveMemory = new ReceiveMemoryPool(limits.receiveBytesMax());
     }
 
@@ -108,7 +125,8 @@ public final class ClientConnectionRegistry {
     }
 
     /** Sets the quota per principal, which exists only once the broker's services have started. Call it before binding. */
-    public void setQuota(ConnectionQuota connectionQuota) {
+    public void setQuota(ConnectionQuota connectionQuota, Function<Principal, Owner> principals) {
+        owners = principals;
         quota = connectionQuota;
     }
 
@@ -152,6 +170,38 @@ public final class ClientConnectionRegistry {
                 .forEach(connection -> connection.close(CloseCause.TLS_ERROR, "its certificate is revoked"));
     }
 
+    public void registerCapacities(CapacityRegistry registry) {
+        registry.register(port.shares::usage);
+        registry.register(this::fullestAddress);
+        registry.register(
+                () -> new CapacityUsage("receive_bytes", receiveMemory.bytes(), receiveMemory.bytesMax(), "", 0));
+    }
+
+    private synchronized CapacityUsage fullestAddress() {
+        return byAddress.values().stream()
+                .map(group -> group.shares.usage())
+                .max(Comparator.comparingDouble(CapacityUsage::fraction))
+                .orElse(newAddressGroup().shares.usage());
+    }
+
+    private Group newAddressGroup() {
+        return new Group("connections_per_address", limits.connectionsPerAddressMax());
+    }
+
+    /** Counts a connection against the fair shares of its first principal, or throws OVERLOADED. */
+    synchronized void assign(ClientConnection connection, Principal principal) {
+        Group sameAddress = byAddress.get(connection.remoteAddress().getAddress());
+        if (connection.owner().isEmpty() && sameAddress != null && sameAddress.all.contains(connection)) {
+            Owner owner = owners.apply(principal);
+            if (sameAddress.shares.available(owner) == 0) {
+                throw sameAddress.shares.overloaded(owner, 0).asException();
+            }
+            port.shares.acquire(owner, 1);
+            sameAddress.shares.add(owner, 1);
+            connection.setOwner(owner);
+        }
+    }
+
     PortLimits limits() {
         return limits;
     }
@@ -185,7 +235,7 @@ public final class ClientConnectionRegistry {
         boolean addressFull;
         boolean admitted;
         synchronized (this) {
-            Group sameAddress = byAddress.getOrDefault(address, new Group());
+            Group sameAddress = byAddress.getOrDefault(address, newAddressGroup());
             addressFull = sameAddress.all.size() >= limits.connectionsPerAddressMax();
             if (!addressFull && port.all.size() < connectionsMax) {
                 add(connection);
@@ -228,7 +278,7 @@ public final class ClientConnectionRegistry {
     private void add(ClientConnection connection) {
         port.add(connection);
         byAddress
-                .computeIfAbsent(connection.remoteAddress().getAddress(), address -> new Group())
+                .computeIfAbsent(connection.remoteAddress().getAddress(), address -> newAddressGroup())
                 .add(connection);
     }
 

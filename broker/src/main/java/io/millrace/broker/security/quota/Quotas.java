@@ -1,5 +1,6 @@
 package io.millrace.broker.security.quota;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import java.util.Map;
@@ -62,6 +63,10 @@ public final class Quotas {
 
     public ConnectionQuota connections() {
         return connections;
+    }
+
+    public Owner owner(Principal principal) {
+        return Owner.of(principal, isSuperUser.test(principal));
     }
 
     /** Returns the memory that waiting requests hold. */

@@ -102,10 +102,10 @@ public final class RevocationList {
      */
     synchronized void refresh() {
         if (hasChanged) {
-            onChange.run();
             Stream.of(engines.toArray(new SSLEngine[0]))
                     .filter(engine -> rejects(engine.getSession()))
                     .forEach(RevocationList::close);
+            onChange.run();
         }
         NavigableSet<CertificateId> entries = entries();
         hasChanged = !entries.equals(lastSeen);

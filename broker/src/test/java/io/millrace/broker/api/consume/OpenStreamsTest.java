@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import java.util.concurrent.CompletableFuture;
@@ -12,14 +15,16 @@ import org.junit.jupiter.api.Test;
 class OpenStreamsTest {
     @Test
     void streamCountsAgainstTheLimitUntilItHasLeftItsGroup() {
-        OpenStreams streams = new OpenStreams("Consume", 1);
+        OpenStreams streams = new OpenStreams("streams", 1, any -> Owner.NONE);
+        RequestContext caller = RequestContext.anonymous(ConnectionId.UNKNOWN);
         CompletableFuture<Void> left = new CompletableFuture<>();
-        streams.add(left, () -> {});
+        streams.add(caller, left, () -> {});
 
-        assertThatThrownBy(streams::checkCapacity)
+        assertThatThrownBy(() -> streams.add(caller, new CompletableFuture<>(), () -> {}))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
                         .isInstanceOf(ApiError.Overloaded.class));
         left.complete(null);
-        assertThatCode(streams::checkCapacity).doesNotThrowAnyException();
+        assertThatCode(() -> streams.add(caller, new CompletableFuture<>(), () -> {}))
+                .doesNotThrowAnyException();
     }
 }

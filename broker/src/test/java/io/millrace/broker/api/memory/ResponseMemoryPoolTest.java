@@ -3,8 +3,13 @@ package io.millrace.broker.api.memory;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
+import io.millrace.broker.security.authentication.ManualAuthenticator;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -118,5 +123,24 @@ class ResponseMemoryPoolTest {
             reservations.forEach(ResponseMemoryPool.Reservation::release);
             assertThat(memory.bytes()).as("seed %d", seed).isZero();
         }
+    }
+
+    @Test
+    void principalWithManyConnectionsLeavesHalfOfTheMemory() {
+        ResponseMemoryPool pool = new ResponseMemoryPool(() -> BYTES_MAX, principal -> Owner.of(principal, false));
+        ManualAuthenticator session = new ManualAuthenticator();
+        List<ResponseMemoryPool.Account> accounts = IntStream.range(0, 128)
+                .mapToObj(port -> pool.open(RequestContext.of(session, new ConnectionId(new InetSocketAddress(port)))))
+                .toList();
+
+        assertThatThrownBy(() ->
+                        accounts.forEach(account -> account.newReservation().resize(MIB)))
+                .isInstanceOf(ApiException.class);
+        assertThat(pool.bytes()).isEqualTo(BYTES_MAX / 2);
+        session.user = "bob";
+        assertThat(accounts.get(127).newReservation().reserve(MIB)).isEqualTo(MIB);
+
+        accounts.forEach(ResponseMemoryPool.Account::close);
+        assertThat(pool.capacity().usage().fraction()).isZero();
     }
 }

@@ -181,8 +181,8 @@ class ManagementServerTest {
         int port = bind(100, SHORT, LONG);
         try (Socket idle = send(port, "");
                 Socket slow = send(port, "GET /metrics HTTP/1.1\r\nHo")) {
-            assertThat(idle.getInputStream().readAllBytes()).isEmpty();
-            assertThat(slow.getInputStream().readAllBytes()).isEmpty();
+            assertThat(whenClosed(idle)).succeedsWithin(LONG);
+            assertThat(whenClosed(slow)).succeedsWithin(LONG);
         }
     }
 
@@ -246,8 +246,7 @@ class ManagementServerTest {
 
             assertThat(status(port, get("/alive", "localhost"))).isEqualTo(200);
 
-            old.getInputStream().transferTo(OutputStream.nullOutputStream());
-            assertThat(old.getInputStream().read()).isEqualTo(-1);
+            assertThat(whenClosed(old)).succeedsWithin(LONG);
         }
     }
 

@@ -15,6 +15,7 @@ import javax.net.ssl.SSLSession;
 public final class ManualAuthenticator implements Authenticator, Session {
     public final List<String> attempts = new ArrayList<>();
     public boolean expired;
+    public String user = "alice";
     private CompletableFuture<Session> latest = new CompletableFuture<>();
 
     @Override
@@ -35,7 +36,7 @@ public final class ManualAuthenticator implements Authenticator, Session {
 
     @Override
     public Principal principal() {
-        return Principal.user("alice");
+        return Principal.user(user);
     }
 
     @Override

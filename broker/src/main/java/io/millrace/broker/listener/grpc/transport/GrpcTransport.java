@@ -3,6 +3,8 @@ package io.millrace.broker.listener.grpc.transport;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.HttpRequest;
 import akka.stream.Materializer;
+import io.millrace.broker.capacity.CapacityUsage;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.CloseCause;
@@ -48,7 +50,6 @@ public final class GrpcTransport implements ClientProtocol {
             Function<Throwable, Trailers> errors,
             BooleanSupplier responseMemoryScarce,
             Executor handlerExecutor,
-            
             Materializer materializer) {}
 
     /** A method, and the part of its requests that never changes. */
@@ -118,9 +119,9 @@ public final class GrpcTransport implements ClientProtocol {
     }
 
     /**
-     * Returns whether a connection may start another call. At the limit, the connection with the most calls is closed
-     * to make room, so that a few clients cannot lock out the others. That connection itself cannot start a call.
-     * Other connections that have not authenticated are closed first.
+     * Returns whether a connection may start another call. At the limit, the principal with the most calls loses its
+     * largest connection, so that it cannot lock out the others. That connection itself cannot start a call. Other
+     * connections that have not authenticated are closed first.
      */
     boolean admitCall(GrpcConnectionHandler requester) {
         if (openCalls.get() <= options.callsMax()) {
@@ -132,9 +133,19 @@ public final class GrpcTransport implements ClientProtocol {
                         && other.callCount() > 0
                         && !other.authenticator().isTrusted())
                 .max(byCalls);
-        GrpcConnectionHandler largest =
-                untrusted.or(() -> connections.stream().max(byCalls)).orElse(requester);
-        if (untrusted.isEmpty() && (largest.callCount() < requester.callCount() || largest.equals(requester))) {
+        Optional<Owner> busiest = connections.stream()
+                .collect(Collectors.groupingBy(
+                        other -> other.client().owner(), Collectors.summingInt(GrpcConnectionHandler::callCount)))
+                .entrySet()
+                .stream()
+                .max(Map.Entry.comparingByValue())
+                .flatMap(Map.Entry::getKey);
+        GrpcConnectionHandler largest = untrusted
+                .or(() -> connections.stream()
+                        .filter(other -> other.client().owner().equals(busiest))
+                        .max(byCalls))
+                .orElse(requester);
+        if (largest.equals(requester)) {
             return false;
         }
         largest.client()
@@ -143,6 +154,10 @@ public final class GrpcTransport implements ClientProtocol {
                         "it has " + largest.callCount() + " of the " + options.callsMax()
                                 + " gRPC calls that fit into the heap. Use fewer streams or a larger heap");
         return true;
+    }
+
+    public CapacityUsage usage() {
+        return new CapacityUsage("grpc_calls", openCalls.get(), options.callsMax(), "", 0);
     }
 
     void onCallOpened() {

@@ -26,7 +26,7 @@ public final class ConnectionResources {
     public ConnectionResources(Factory factory, RequestContext caller) {
         this.factory = factory;
         this.caller = caller;
-        this.responseMemory = factory.responseMemory().open(caller.connection().key());
+        this.responseMemory = factory.responseMemory().open(caller);
     }
 
     ConnectionState state() {

@@ -18,10 +18,12 @@ import akka.http.scaladsl.model.HttpHeader;
 import akka.http.scaladsl.model.headers.RawHeader;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.grpc.transport.EmbeddedGrpcPort.Invocation;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.security.authentication.ManualAuthenticator;
+import io.millrace.broker.security.quota.VirtualQuotas;
 import io.netty.handler.codec.http2.Http2Error;
 import io.netty.handler.codec.http2.Http2Headers;
 import java.time.Duration;
@@ -43,7 +45,7 @@ class GrpcAuthenticationTest {
 
     @Test
     void rejectedCallIsNeitherDecompressedNorHandled() {
-port.holdsHandlers = true;
+        port.holdsHandlers = true;
         int unary = client.call(as("bad", UNARY).set("grpc-encoding", "gzip"), gzipMessage(new byte[1]));
         int stream = client.call(as("bad", STREAM), SMALL);
         authenticator.reject(WRONG);
@@ -158,5 +160,27 @@ port.holdsHandlers = true;
 
     private String errorOf(int call) {
         return client.response(call).header("grpc-message");
+    }
+
+    @Test
+    void principalWithTheMostCallsLosesAConnectionEvenIfAnotherOneIsLarger() {
+        port.connections.setQuota(new VirtualQuotas().quotas().connections(), principal -> Owner.of(principal, false));
+        openCalls("bob", 300);
+        for (int calls = 300; calls <= EmbeddedGrpcPort.CALLS_MAX; calls += 100) {
+            openCalls("eve", 100);
+        }
+
+        assertThat(port.invocations.subList(0, 300))
+                .noneMatch(call -> call.ended().isDone());
+        assertThat(port.connections.closeCount(CloseCause.MEMORY_LIMIT)).isEqualTo(1);
+    }
+
+    private void openCalls(String user, int count) {
+        RawHttp2Client connection = new RawHttp2Client(port.accept());
+        authenticator.user = user;
+        for (int i = 0; i < count; i++) {
+            connection.open(as(user, STREAM));
+            authenticator.accept();
+        }
     }
 }

@@ -1,0 +1,106 @@
+package io.millrace.broker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.protocol.security.Acl;
+import io.millrace.protocol.security.AclConversions;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.CreateAclsRequest;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.FetchStreamRequest;
+import io.millrace.protocol.v1.FetchStreamResponse;
+import io.millrace.protocol.v1.SecurityServiceGrpc;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests that one principal cannot exhaust the in-memory capacities of a real broker. */
+@Tag("slow")
+@Timeout(120)
+class BrokerFairShareTest {
+    private static TestBroker broker;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        broker = TestBroker.startSecure(
+                directory,
+                Map.of("millrace.client.max-connections-per-address", "20", "millrace.client.pending-requests", "10"));
+    }
+
+    @AfterAll
+    static void stop() {
+        broker.close();
+    }
+
+    private static RawNativeConnection connect(String user) throws IOException {
+        return new RawNativeConnection(
+                broker, broker.sslContext(Optional.of(broker.issueClient(user))).getSocketFactory());
+    }
+
+    @Test
+    void connectionsOfOnePrincipalLeaveSomeForOthersAtTheSameAddress() throws Exception {
+        List<RawNativeConnection> held = new ArrayList<>();
+        do {
+            held.add(connect("mallory"));
+        } while (held.size() < 20
+                && !held.get(held.size() - 1).handshake("FetchStream", "").hasError());
+
+        assertThat(held).hasSizeBetween(9, 11);
+        try (RawNativeConnection bob = connect("bob")) {
+            assertThat(bob.handshake("FetchStream", "").hasError()).isFalse();
+        }
+        assertThat(broker.http("/api/v1/health").body()).contains("connections_per_address", "User:mallory");
+        assertThat(broker.http("/metrics").body()).contains("grpc_calls", "response_bytes", "consume_streams");
+        for (RawNativeConnection connection : held) {
+            connection.close();
+        }
+    }
+
+    @Test
+    void waitingFetchesOfOnePrincipalLeaveSomeForOthers() throws Exception {
+        var unused = AdminServiceGrpc.newBlockingStub(broker.channel())
+                .createTopic(CreateTopicRequest.newBuilder()
+                        .setName("t")
+                        .setPartitions(1)
+                        .setReplicationFactor(1)
+                        .build());
+        var unusedToo = SecurityServiceGrpc.newBlockingStub(broker.channel())
+                .createAcls(CreateAclsRequest.newBuilder()
+                        .addAcls(AclConversions.toProto(
+                                Acl.allow(Principal.ANY_USER, Operation.READ, Resource.topic("t"))))
+                        .build());
+        try (RawNativeConnection eve = connect("eve");
+                RawNativeConnection bob = connect("bob")) {
+            eve.handshake("FetchStream", "");
+            bob.handshake("FetchStream", "");
+            for (int id = 1; id <= 11; id++) {
+                eve.send(fetch(id, 30_000));
+            }
+            for (int rejected = 0; rejected < 6; rejected++) {
+                assertThat(eve.receive(FetchStreamResponse.parser()).toString()).contains("OVERLOADED", "fair share");
+            }
+
+            bob.send(fetch(1, 0));
+            assertThat(bob.receive(FetchStreamResponse.parser()).hasResponse()).isTrue();
+        }
+    }
+
+    private static FetchStreamRequest fetch(int id, int waitMillis) {
+        return FetchStreamRequest.newBuilder()
+                .setCorrelationId(id)
+                .setRequest(SingleBrokerTestBase.fetch("t", 0, 0).setMaxWaitMillis(waitMillis))
+                .build();
+    }
+}
