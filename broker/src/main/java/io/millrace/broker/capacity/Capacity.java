@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 
 /**
  * A limit that principals share, with the amount that each of them holds.
@@ -95,19 +96,37 @@ public final class Capacity {
                 name, owner.principal(), own + amount, fairShare(limit.getAsLong(), used - own), full));
     }
 
+    /** Like {@link #check(Owner, long, ApiError)}, for a capacity without an error reason of its own. */
+    public Optional<ApiError> check(Owner owner, long amount) {
+        return amount <= available(owner)
+                ? Optional.empty()
+                : check(
+                        owner,
+                        amount,
+                        new ApiError.PolicyViolation("the request needs " + amount + " more " + name + ", but " + used()
+                                + " of " + limit.getAsLong() + " are in use; delete what is no longer needed"));
+    }
+
     public synchronized long used() {
         return used;
     }
 
-    /** Returns a snapshot. It takes time linear in the number of owners. */
+    /** Returns the amounts of the principals that hold the most. */
+    public synchronized Map<String, Long> largest(int count) {
+        return held.entrySet().stream()
+                .sorted(Map.Entry.<String, Long>comparingByValue().reversed().thenComparing(Map.Entry.comparingByKey()))
+                .limit(count)
+                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
+    }
+
+    /** Returns a snapshot. It sorts the owners, so do not call it for each request. */
     public synchronized CapacityUsage usage() {
-        Map.Entry<String, Long> largest = held.entrySet().stream()
-                .max(Map.Entry.<String, Long>comparingByValue().thenComparing(Map.Entry.comparingByKey()))
-                .orElse(Map.entry("", 0L));
+        var largest = largest(1).entrySet().stream().findAny().orElse(Map.entry("", 0L));
         return new CapacityUsage(name, used, limit.getAsLong(), largest.getKey(), largest.getValue());
     }
 
-    private long heldBy(Owner owner) {
+    /** Returns what counts against a principal's fair share. */
+    public synchronized long heldBy(Owner owner) {
         return held.getOrDefault(owner.principal(), 0L);
     }
 }

@@ -20,6 +20,15 @@ public record Owner(String principal, boolean exempt) {
         return principal.equals(Principal.ANONYMOUS) ? NONE : new Owner(principal.toString(), superUser);
     }
 
+    /** Returns the principal whose fair share is charged, or an empty string if the owner is exempt. */
+    public String account() {
+        return exempt ? "" : principal;
+    }
+
+    public static Owner ofAccount(String account) {
+        return new Owner(account, false);
+    }
+
     /** Returns whether a caller may act as this owner. State without a principal is open to all callers. */
     public boolean admits(Owner caller) {
         return principal.isEmpty() || caller.principal.isEmpty() || principal.equals(caller.principal);

@@ -107,7 +107,7 @@ final class Acquisition {
                 limits.partitions().stream().map(SharedPartition::key).collect(Collectors.toSet()),
                 limits.messagesMax(),
                 bytesMax);
-        return backend.coordinators()
+        return backend.coordinators(caller)
                 .acquire(command, waitMillis, deadlineMillis)
                 .thenCompose(acquired ->
                         acquired.runs().isEmpty() ? CompletableFuture.completedFuture(List.of()) : read(acquired));
@@ -131,7 +131,12 @@ final class Acquisition {
                     if (thrown != null) {
                         boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known
                                 && known.error() instanceof ApiError.RequestTimedOut;
-                        endLeases(backend, member, acquired.leases(), unreadable ? Action.UNREADABLE : Action.RETURN);
+                        endLeases(
+                                backend,
+                                member,
+                                caller,
+                                acquired.leases(),
+                                unreadable ? Action.UNREADABLE : Action.RETURN);
                     }
                 });
     }
@@ -178,8 +183,8 @@ final class Acquisition {
             delivery.records().add(record.get());
             delivery.deliveryCounts().add(lease.deliveryCount());
         }
-        endLeases(backend, member, lost, Action.LOST);
-        endLeases(backend, member, unread, Action.UNREADABLE);
+        endLeases(backend, member, caller, lost, Action.LOST);
+        endLeases(backend, member, caller, unread, Action.UNREADABLE);
         return List.copyOf(deliveries.values());
     }
 
@@ -189,7 +194,8 @@ final class Acquisition {
     }
 
     /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */
-    static void endLeases(ShareBackend backend, ShareSubscriber member, List<Lease> leases, Action action) {
+    static void endLeases(
+            ShareBackend backend, ShareSubscriber member, RequestContext caller, List<Lease> leases, Action action) {
         record Batch(PartitionKey partition, int deliveryCount) {}
         Map<Batch, List<Long>> batches = leases.stream()
                 .collect(Collectors.groupingBy(
@@ -200,6 +206,6 @@ final class Acquisition {
                 actions.add(new LeaseAction(batch.partition(), offsets, action, batch.deliveryCount(), -1, "")));
         long deadline = backend.nowMillis().getAsLong()
                 + backend.timeouts().defaultTimeout().toMillis();
-        var unused = backend.coordinators().settle(member.group(), member.memberId(), actions, deadline);
+        var unused = backend.coordinators(caller).settle(member.group(), member.memberId(), actions, deadline);
     }
 }

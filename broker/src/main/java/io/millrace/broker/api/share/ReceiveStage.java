@@ -220,7 +220,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         private void advance() {
             ShareSubscriber member = subscriber;
             if (member != null && isClosed(in) && !unsent.isEmpty()) {
-                shares.returnUnsent(member, unsent);
+                shares.returnUnsent(member, unsent, caller);
                 unsent = List.of();
             }
             if (isClosed(out)) {

@@ -80,7 +80,7 @@ public final class ShareApi {
     }
 
     /** Returns messages that were acquired but never sent, without counting their delivery. */
-    public void returnUnsent(ShareSubscriber member, List<Delivery> deliveries) {
+    public void returnUnsent(ShareSubscriber member, List<Delivery> deliveries, RequestContext caller) {
         List<Lease> leases = new ArrayList<>();
         for (Delivery delivery : deliveries) {
             for (int i = 0; i < delivery.records().size(); i++) {
@@ -89,7 +89,7 @@ public final class ShareApi {
                 leases.add(new Lease(location, delivery.deliveryCounts().get(i)));
             }
         }
-        Acquisition.endLeases(backend, member, leases, Action.RETURN);
+        Acquisition.endLeases(backend, member, caller, leases, Action.RETURN);
     }
 
     /**
@@ -117,7 +117,7 @@ public final class ShareApi {
                 errors.add(new SettlementError(i, settlements.get(i).getOffsetsList(), e.error()));
             }
         }
-        return backend.coordinators()
+        return backend.coordinators(caller)
                 .settle(group, memberId, actions, backend.deadline(caller))
                 .handle((notLeased, thrown) -> {
                     ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
@@ -137,7 +137,7 @@ public final class ShareApi {
     /** Leaves a group. The member's messages become available at once, and their delivery is not counted. */
     public CompletionStage<Void> leave(String group, String memberId, RequestContext caller) {
         requireMember(group, memberId, caller);
-        return backend.coordinators()
+        return backend.coordinators(caller)
                 .leave(group, memberId, backend.deadline(caller))
                 .thenAccept(done -> {});
     }

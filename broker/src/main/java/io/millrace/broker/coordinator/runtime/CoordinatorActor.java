@@ -9,6 +9,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -85,7 +86,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
     }
 
-    private record Deferred<P>(Caller caller, P fallback, boolean repeatable) {}
+    private record Deferred<P>(Caller caller, Owner owner, P fallback, boolean repeatable) {}
 
     private record Serving<C, R, P>(
             CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer, EffectQueue effects) {}
@@ -108,6 +109,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private final ActorRef<PartitionReply> replies;
     private final ActorRef<MetadataView.State> metadataUpdates;
     private final WritePipeline writes;
+    private final Capacity waits;
     private final Map<Object, Deferred<P>> deferred = new HashMap<>();
     private final List<Runnable> capacityRemovals = new ArrayList<>();
 
@@ -159,6 +161,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         this.replies = context.messageAdapter(PartitionReply.class, PartitionResponse::new);
         this.metadataUpdates = context.messageAdapter(MetadataView.State.class, MetadataChanged::new);
         this.writes = new WritePipeline(this::write, settings.limits().writesInFlightMax());
+        this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
         this.metadata = settings.view().state();
         settings.view().subscribe(metadataUpdates);
         load();
@@ -272,6 +275,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
         serving = current;
         machine.capacities().forEach(this::publish);
+        publish(waits);
         getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
         apply(current, machine.metadataChanged(metadata.metadata(), nowMillis()));
         whenReady.run();
@@ -358,7 +362,12 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
             Decision<R, P> decision = current.machine().handle(call.command(), call.caller(), nowMillis());
             apply(current, decision.change());
             if (decision.deferral().isPresent()) {
-                defer(caller, decision.reply(), decision.deferral().get(), request.maxWaitMillis());
+                defer(
+                        caller,
+                        call.caller(),
+                        decision.reply(),
+                        decision.deferral().get(),
+                        request.maxWaitMillis());
             } else {
                 respond(caller, decision.reply());
             }
@@ -493,14 +502,14 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
                 onFailure);
     }
 
-    private void defer(Caller caller, P fallback, Decision.Deferral deferral, long callerWaitMillis) {
+    private void defer(Caller caller, Owner owner, P fallback, Decision.Deferral deferral, long callerWaitMillis) {
         Object waitKey = deferral.waitKey();
         endWait(waitKey);
         long waitMillis = Math.min(callerWaitMillis, deferral.waitMillisMax());
-        if (waitMillis <= 0 || deferred.size() >= settings.limits().deferredMax()) {
+        if (waitMillis <= 0 || !waits.tryAdd(owner, 1)) {
             respond(caller, fallback);
         } else {
-            deferred.put(waitKey, new Deferred<>(caller, fallback, deferral.repeatable()));
+            deferred.put(waitKey, new Deferred<>(caller, owner, fallback, deferral.repeatable()));
             timers.startSingleTimer(new WaitExpired(waitKey), Duration.ofMillis(waitMillis));
         }
     }
@@ -514,12 +523,17 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private @Nullable Deferred<P> removeDeferred(Object waitKey) {
         timers.cancel(new WaitExpired(waitKey));
-        return deferred.remove(waitKey);
+        Deferred<P> waiting = deferred.remove(waitKey);
+        if (waiting != null) {
+            waits.add(waiting.owner(), -1);
+        }
+        return waiting;
     }
 
     /** Makes the router send the repeatable deferred commands again, and fails the others. */
     private void rejectDeferred() {
         deferred.forEach((waitKey, waiting) -> {
+            waits.add(waiting.owner(), -1);
             timers.cancel(new WaitExpired(waitKey));
             if (waiting.repeatable()) {
                 waiting.caller().respondNotLeader();

@@ -79,7 +79,7 @@ final class MessageInspector {
                 message.location(),
                 stage,
                 message.delivery.getCount(),
-                message.delivery.getMemberId(),
+                ShareContext.memberIdOf(message.delivery.getMemberId()),
                 clientIds.apply(message.delivery.getMemberId()),
                 stage == Stage.LEASED ? message.dueMillis : message.delivery.getRetryAtMillis(),
                 stage == Stage.BLOCKED ? Optional.of(oldest.location()) : Optional.empty(),

@@ -31,7 +31,7 @@ final class ScanPlanner {
     private static final int LONG_POLLS_MAX = 512;
 
     private static final long SHORT_POLL_MILLIS = 200;
-    private static final int SCANS_MAX = 10_000;
+    static final int SCANS_MAX = 10_000;
 
     private final ShareGroupState state;
     private final ShareContext context;
@@ -54,6 +54,10 @@ final class ScanPlanner {
                     "topics",
                     "with topic '" + topic.name() + "', the group would have more than "
                             + context.limits.partitionsMax() + " partitions; use several groups"));
+        }
+        Optional<ApiError> full = context.partitions.check(state.owner(), (long) topic.partitions() - known);
+        if (full.isPresent()) {
+            return full;
         }
         for (int partition = known; partition < topic.partitions(); partition++) {
             state.write(StoredCursor.newBuilder()
@@ -122,18 +126,23 @@ final class ScanPlanner {
     private int capacity() {
         ShareLimits limits = context.limits;
         int own = state.messages.size();
-        return Math.max(
-                limits.groupTrackedMin() - own,
-                Math.min(limits.groupTrackedMax() - own, limits.trackedMax() - context.tracked));
+        return Math.max(limits.groupTrackedMin() - own, Math.min(limits.groupTrackedMax() - own, (int)
+                context.tracked.available(state.owner())));
+    }
+
+    int inFlightCount() {
+        return inFlight.size();
     }
 
     void startScans() {
+        long inFlightMax = inFlight.size() + context.scans.available(state.owner());
         int stock = Math.max(1, context.limits.readAhead() / Math.max(1, state.cursors.size()));
         // A nearly full group would read a whole batch for each message that it finishes.
         boolean hasCapacity = capacity() * 2 >= context.limits.groupTrackedMin()
                 && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
         state.cursors.forEach((key, cursor) -> {
             if (!scanning.contains(key)
+                    && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX
                     && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, stock)))) {
                 boolean isRedrive = key.partition() == REDRIVE_PARTITION;
@@ -219,9 +228,10 @@ final class ScanPlanner {
         StoredShareMessages.Builder added = StoredShareMessages.newBuilder();
         long sequence = state.messages.isEmpty() ? 0 : state.messages.lastKey();
         long next = endOffset;
+        int capacity = capacity();
         for (ShareCommand.ScannedMessage message : found) {
             MessageLocation location = message.location();
-            if (location.payloadOffset() >= endOffset || added.getMessagesCount() >= capacity()) {
+            if (location.payloadOffset() >= endOffset || added.getMessagesCount() >= capacity) {
                 next = Math.min(endOffset, location.payloadOffset());
                 break;
             }

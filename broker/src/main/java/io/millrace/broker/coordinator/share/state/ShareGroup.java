@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share.state;
 
+import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.coordinator.format.StoredCursor;
 import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
@@ -27,6 +28,8 @@ import java.util.stream.Collectors;
  * learns of them from their next heartbeats.
  */
 final class ShareGroup {
+    static final long UNUSED_MILLIS_MAX = 7 * 24 * 3_600_000L;
+
     private static final long SESSION_MILLIS = 45_000;
     private static final long CHECK_INTERVAL_MILLIS = 5_000;
 
@@ -43,6 +46,7 @@ final class ShareGroup {
     private final LeaseManager leases;
     private final ScanPlanner scans;
     final DeadLetterPlanner deadLetters;
+    private final Map<Capacity, Integer> charged = new HashMap<>();
     private final NavigableMap<String, Session> members = new TreeMap<>();
     /** The members whose heartbeats wait for start offsets. */
     private final NavigableSet<String> joining = new TreeSet<>();
@@ -64,9 +68,15 @@ final class ShareGroup {
     ShareReply handle(ShareCommand command, LongPredicate isDeleted, int brokerId) {
         if (command instanceof ShareCommand.Acquire acquire) {
             acquire.topicIds().forEach(scans::onDemand);
-            return leases.acquire(acquire);
+            return leases.acquire(new ShareCommand.Acquire(
+                    acquire.group(),
+                    context.memberKey(acquire.memberId()),
+                    acquire.topicIds(),
+                    acquire.partitions(),
+                    acquire.messagesMax(),
+                    acquire.bytesMax()));
         } else if (command instanceof ShareCommand.Settle settle) {
-            return leases.settle(settle.memberId(), settle.actions());
+            return leases.settle(context.memberKey(settle.memberId()), settle.actions());
         } else if (command instanceof ShareCommand.Heartbeat heartbeat) {
             return heartbeat(heartbeat, isDeleted);
         } else if (command instanceof ShareCommand.Describe) {
@@ -92,8 +102,8 @@ final class ShareGroup {
         } else if (command instanceof ShareCommand.DeadLettersFailed failed) {
             deadLetters.onFailed(failed);
         } else if (command instanceof ShareCommand.Leave leave) {
-            members.remove(leave.memberId());
-            leases.leave(leave.memberId());
+            members.remove(context.memberKey(leave.memberId()));
+            leases.leave(context.memberKey(leave.memberId()));
         } else if (command instanceof ShareCommand.ResolveDeadLetters resolve) {
             error = isDeleted.test(resolve.deadLetterTopicId()) ? error : scans.resolveDeadLetters(resolve);
         } else {
@@ -103,9 +113,13 @@ final class ShareGroup {
     }
 
     private ShareReply heartbeat(ShareCommand.Heartbeat heartbeat, LongPredicate isDeleted) {
-        String memberId = heartbeat.memberId();
+        String memberId = context.memberKey(heartbeat.memberId());
         if (!members.containsKey(memberId) && members.size() >= context.limits.membersMax()) {
             return new ShareReply.Rejected(new ApiError.GroupFull(state.name, context.limits.membersMax()));
+        }
+        Optional<ApiError> full = context.members.check(state.owner(), members.containsKey(memberId) ? 0 : 1);
+        if (full.isPresent()) {
+            return new ShareReply.Rejected(full.get());
         }
         List<Long> topicIds = new ArrayList<>();
         for (ShareCommand.SubscribedTopic topic : heartbeat.topics()) {
@@ -141,7 +155,7 @@ final class ShareGroup {
     private void alter(ShareCommand.Alter alter) {
         StoredShareGroup.Builder header = state.header.toBuilder();
         alter.reset().forEach(header::removeOverrides);
-        state.write(header.putAllOverrides(new TreeMap<>(alter.changes())));
+        state.write(header.clearUnusedSinceMillis().putAllOverrides(new TreeMap<>(alter.changes())));
         if (state.settings.breakerPercent() == 0) {
             breaker.close();
         }
@@ -169,8 +183,14 @@ final class ShareGroup {
 
     /** Starts the effects and ends the waits that the latest event has made possible. */
     void advance() {
+        boolean unused = state.cursors.isEmpty() && state.messages.isEmpty() && members.isEmpty();
+        if (unused != (state.header.getUnusedSinceMillis() != 0)) {
+            state.write(state.header.toBuilder().setUnusedSinceMillis(unused ? Math.max(1, context.nowMillis) : 0));
+        }
+        chargeOwner();
         deadLetters.startWrites();
         scans.startScans();
+        charge(context.scans, scans.inFlightCount());
         leases.wakeWaiters();
         for (String memberId : List.copyOf(joining)) {
             Session session = members.get(memberId);
@@ -181,6 +201,30 @@ final class ShareGroup {
                         new ShareReply.Joined(session != null, state.settings.leaseMillis())));
             }
         }
+    }
+
+    /** Returns whether the group has held nothing but its settings for too long. */
+    boolean hasExpired() {
+        long sinceMillis = state.header.getUnusedSinceMillis();
+        return sinceMillis != 0 && context.nowMillis - sinceMillis >= UNUSED_MILLIS_MAX;
+    }
+
+    /** Updates what the group counts against its owner's fair shares. The owner never changes. */
+    void chargeOwner() {
+        charge(context.groups, 1);
+        charge(context.members, members.size());
+        charge(context.partitions, state.cursors.size());
+        charge(context.tracked, state.messages.size());
+        charge(context.scans, scans.inFlightCount());
+    }
+
+    void releaseCapacities() {
+        charged.forEach((capacity, amount) -> capacity.add(state.owner(), -amount));
+    }
+
+    private void charge(Capacity capacity, int amount) {
+        capacity.add(state.owner(), (long) amount - charged.getOrDefault(capacity, 0));
+        charged.put(capacity, amount);
     }
 
     /** Returns the number of consumers that are members or hold leases. */
@@ -203,8 +247,8 @@ final class ShareGroup {
         Map<String, Integer> leased = new HashMap<>();
         state.index().leased().forEach(message -> leased.merge(message.delivery.getMemberId(), 1, Integer::sum));
         List<ShareReply.MemberSummary> summaries = new ArrayList<>();
-        members.forEach((id, session) -> summaries.add(
-                new ShareReply.MemberSummary(id, session.clientId(), session.topicIds(), leased.getOrDefault(id, 0))));
+        members.forEach((id, session) -> summaries.add(new ShareReply.MemberSummary(
+                ShareContext.memberIdOf(id), session.clientId(), session.topicIds(), leased.getOrDefault(id, 0))));
         Map<PartitionKey, List<TrackedMessage>> tracked =
                 state.messages.values().stream().collect(Collectors.groupingBy(TrackedMessage::partition));
         List<ShareReply.PartitionProgress> partitions = new ArrayList<>();

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share.state;
 
+import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
@@ -52,6 +53,12 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     public void start(long nowMillis, long wallMillis) {
         wallOffsetMillis = wallMillis - nowMillis;
         context.nowMillis = wallMillis;
+        groups.values().forEach(ShareGroup::chargeOwner);
+    }
+
+    @Override
+    public List<Capacity> capacities() {
+        return List.of(context.groups, context.members, context.partitions, context.tracked, context.scans);
     }
 
     /** Returns the totals after the latest event. Thread-safe. */
@@ -117,8 +124,11 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         }
         if (nonce == null || name.isEmpty()) {
             return new ShareReply.Rejected(new ApiError.UnknownGroup(name));
-        } else if (groups.size() >= context.limits.groupsMax()) {
-            return new ShareReply.Rejected(new ApiError.TooManyGroups(name, context.limits.groupsMax()));
+        }
+        Optional<ApiError> full =
+                context.groups.check(context.caller, 1, new ApiError.TooManyGroups(name, context.limits.groupsMax()));
+        if (full.isPresent()) {
+            return new ShareReply.Rejected(full.get());
         }
         ShareGroup group = new ShareGroup(name, context);
         groups.put(name, group);
@@ -133,6 +143,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         }
         ShareRecord tombstone = new ShareRecord(
                 group.state.name, ShareGroupState.newRecord().setTombstone(true).build());
+        group.releaseCapacities();
         replay(tombstone);
         context.records.add(tombstone);
         return new ShareReply.Done();
@@ -163,10 +174,13 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     @Override
     public StateChange<ShareRecord, ShareReply> expire(long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
-        for (ShareGroup group : groups.values()) {
+        for (ShareGroup group : List.copyOf(groups.values())) {
             if (group.nextDeadlineMillis() <= context.nowMillis) {
                 group.expire();
                 group.advance();
+                if (group.hasExpired()) {
+                    delete(group);
+                }
             }
         }
         return takeChange();
@@ -205,13 +219,11 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     private StateChange<ShareRecord, ShareReply> takeChange() {
         int leased = 0;
         int paused = 0;
-        context.tracked = 0;
         for (ShareGroup group : groups.values()) {
-            context.tracked += group.state.messages.size();
             leased += group.state.index().leased().size();
             paused += group.state.header.getPaused() ? 1 : 0;
         }
-        load = new Load(context.tracked, leased, paused);
+        load = new Load((int) context.tracked.used(), leased, paused);
         return context.takeChange();
     }
 }

@@ -248,7 +248,7 @@ final class ShareFetchHandlers {
 
         private void addRecords(ShareSubscriber subscriber, List<Delivery> deliveries) {
             if (request.responseMemory().isClosed()) { // The connection ended during the wait.
-                apis.queues().shares().returnUnsent(subscriber, deliveries);
+                apis.queues().shares().returnUnsent(subscriber, deliveries, request.context());
                 return;
             }
             deliveries.stream()

@@ -2,6 +2,7 @@ package io.millrace.broker.coordinator.share.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredShareRecord;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
@@ -38,6 +39,37 @@ class ShareStateMachineTest {
     private long unwritable = -1;
 
     private final List<ShareEffect.WriteDeadLetters> stalled = new ArrayList<>();
+    private Owner caller = Owner.NONE;
+
+    @Test
+    void onlyAGroupWithoutPositionsExpiresAndAFailoverKeepsItsAge() {
+        join(Map.of());
+        send(new ShareCommand.Alter("unused", Map.of(), List.of(), "n"));
+        advance(ShareGroup.UNUSED_MILLIS_MAX - 5_000);
+        failOver();
+        assertThat(send(new ShareCommand.Describe("unused"))).isInstanceOf(ShareReply.Described.class);
+        advance(5_000);
+        assertThat(send(new ShareCommand.Describe("unused"))).isInstanceOf(ShareReply.Rejected.class);
+        advance(ShareGroup.UNUSED_MILLIS_MAX);
+        assertThat(send(new ShareCommand.Describe("g"))).isInstanceOf(ShareReply.Described.class);
+        assertThat(machine.capacities().get(0).used()).isOne();
+    }
+
+    @Test
+    void principalTracksHalfOfTheMessagesAndKeepsItsLeasesAfterAFailover() {
+        Owner bob = new Owner("User:bob", false);
+        caller = bob;
+        produce(1, 120_000);
+        join(Map.of("ordering", "key"));
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        assertThat(machine.load().tracked()).isEqualTo(100_000);
+        failOver();
+        caller = new Owner("User:eve", false);
+        send(new ShareCommand.Leave("g", "a"));
+        assertThat(settle("a", Action.REJECT, 0)).isFalse();
+        caller = bob;
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
+    }
 
     @Test
     void failingMessageBlocksOnlyItsKeyAndMemoryIsBounded() {
@@ -323,7 +355,7 @@ class ShareStateMachineTest {
     }
 
     private ShareReply send(ShareCommand command) {
-        Decision<ShareRecord, ShareReply> decision = machine.handle(command, now);
+        Decision<ShareRecord, ShareReply> decision = machine.handle(command, caller, now);
         collect(decision.change());
         return decision.reply();
     }
