@@ -58,6 +58,8 @@ import java.util.function.Consumer;
 final class CoreServices {
     private static final int GROUPS_MAX = 10_000;
     private static final int GROUP_MEMBERS_MAX = 1_000;
+    private static final long GROUP_BYTES_MAX =
+            Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
     private static final String MEMBERSHIP = "membership";
     private static final String REPLICA_MANAGER = "replica-manager";
 
@@ -94,7 +96,8 @@ final class CoreServices {
                 GROUP_MEMBERS_MAX,
                 settings.groupOffsetsRetention().toMillis(),
                 settings.raft().staleLeaderMillisMax(),
-                settings.groupInitialRebalanceDelay().toMillis());
+                settings.groupInitialRebalanceDelay().toMillis(),
+                GROUP_BYTES_MAX);
         this.shares = newShareCoordinator();
         this.transactions = newTransactionCoordinator();
         this.backgroundWork = new BackgroundWorkMonitoring(

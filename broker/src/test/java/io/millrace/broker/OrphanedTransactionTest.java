@@ -130,7 +130,7 @@ class OrphanedTransactionTest {
         var offset = new GroupCommand.PartitionOffset(partition.key(), NAME, new OffsetAndMetadata(2, ""));
         var commit = new GroupCommand.Commit(NAME, "", 0, List.of(offset), false);
         Payload command = new CoordinatorJson<>(GroupCommand.class, GroupReply.class)
-                .encodeCommand(new GroupCommand.TransactionalCommit(commit, Optional.empty(), ORPHAN, 1));
+                .encodeCommand(new GroupCommand.TransactionalCommit(commit, Optional.empty(), ORPHAN, 1, false));
         int index = KeyPartitioner.forKey(Bytes.utf8(NAME), groups.getPartitionsCount());
         send(
                 broker,

@@ -1,5 +1,6 @@
 package io.millrace.broker.classic;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.protocol.Bytes;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -10,6 +11,7 @@ import java.util.Optional;
  *
  * @param instanceId empty unless the member is static (KIP-345)
  * @param protocols the protocols that the member supports, in order of preference
+ * @param owner the principal that joined; the coordinator sets it
  */
 public record ClassicMember(
         String id,
@@ -18,7 +20,8 @@ public record ClassicMember(
         String clientHost,
         int sessionTimeoutMillis,
         int rebalanceTimeoutMillis,
-        List<Protocol> protocols) {
+        List<Protocol> protocols,
+        Owner owner) {
     /** An upper bound on the bytes that a member or a protocol needs in addition to its strings and metadata. */
     private static final int OVERHEAD_BYTES = 64;
 
@@ -27,6 +30,11 @@ public record ClassicMember(
 
     public ClassicMember {
         protocols = List.copyOf(protocols);
+    }
+
+    public ClassicMember ownedBy(Owner caller) {
+        return new ClassicMember(
+                id, instanceId, clientId, clientHost, sessionTimeoutMillis, rebalanceTimeoutMillis, protocols, caller);
     }
 
     /** Returns the member's metadata for a protocol, or empty if the member does not support the protocol. */
@@ -39,7 +47,7 @@ public record ClassicMember(
 
     /** Returns the size that counts against the limits of a group. */
     public long sizeBytes() {
-        long bytes = sizeOf(id + instanceId + clientId + clientHost);
+        long bytes = sizeOf(id + instanceId + clientId + clientHost + owner.principal());
         for (Protocol protocol : protocols) {
             bytes += sizeOf(protocol.name()) + protocol.metadata().size();
         }

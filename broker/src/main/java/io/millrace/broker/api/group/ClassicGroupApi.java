@@ -9,6 +9,7 @@ import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicError;
 import io.millrace.broker.classic.ClassicGroupMetadata;
@@ -128,16 +129,18 @@ public final class ClassicGroupApi {
         if (invalid != ClassicError.NONE) {
             return CompletableFuture.completedFuture(new ClassicReply.Status(invalid));
         }
+        Owner caller = command instanceof ClassicCommand.Leave ? groupAccess.remover(context) : access.owner(context);
         long holdMillis = holdMillis(command);
         long timeoutMillis = holdMillis * 10 / 9 + timeouts.timeoutMillis(context);
         // Without a coordinator the request fails now. Otherwise it would wait for one until its long deadline.
         return coordinator(group, context)
-                .thenCompose(known -> groups.ask(
-                        group,
-                        new GroupCommand.Classic(group, command),
-                        GroupReply.Classic.class,
-                        holdMillis,
-                        timeoutMillis))
+                .thenCompose(known -> groups.as(caller)
+                        .ask(
+                                group,
+                                new GroupCommand.Classic(group, command),
+                                GroupReply.Classic.class,
+                                holdMillis,
+                                timeoutMillis))
                 .thenApply(response -> {
                     access.require(context, Operation.READ, Resource.group(group)); // the rights may have changed
                     return response.reply();
@@ -252,7 +255,8 @@ public final class ClassicGroupApi {
                     (int) settings.sessionTimeoutMillis(),
                     (int) settings.rebalanceTimeoutMillis(),
                     List.of(new ClassicMember.Protocol(
-                            group.assignor(), ConsumerProtocol.writeSubscription(settings.topics())))));
+                            group.assignor(), ConsumerProtocol.writeSubscription(settings.topics()))),
+                    Owner.NONE));
             assignments.put(
                     id,
                     ConsumerProtocol.writeAssignment(

@@ -124,7 +124,8 @@ public final class ConsumerGroupApi {
                         request.pattern(),
                         request.assignor().map(name -> name.equals(UNIFORM) ? AssignorRegistry.STICKY : name)),
                 request.owned().map(ConsumerGroupApi::partitionKeys));
-        return groups.ask(request.group(), command, GroupReply.ConsumerAssigned.class, timeout(context))
+        return groups.as(access.owner(context))
+                .ask(request.group(), command, GroupReply.ConsumerAssigned.class, timeout(context))
                 .thenApply(reply -> {
                     GroupReply.Assigned current = reply.current();
                     groupAccess.requireAssignment(context, request.group(), current);
@@ -167,8 +168,12 @@ public final class ConsumerGroupApi {
         access.require(context, Operation.READ, Resource.group(group));
         checkName("group", group);
         checkName("member_id", memberId);
-        return groups.ask(
-                group, new GroupCommand.Leave(group, memberId, temporarily), GroupReply.Done.class, timeout(context));
+        return groups.as(access.owner(context))
+                .ask(
+                        group,
+                        new GroupCommand.Leave(group, memberId, temporarily),
+                        GroupReply.Done.class,
+                        timeout(context));
     }
 
     /** Describes a group. Returns empty if it has no members with server-side assignment. */

@@ -2,6 +2,7 @@ package io.millrace.broker.api.group;
 
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.security.Operation;
@@ -21,6 +22,11 @@ final class GroupAccess {
     void requireMember(RequestContext caller, String group, List<String> topics) {
         access.require(caller, Operation.READ, Resource.group(group));
         access.requireTopics(caller, Operation.READ, topics.stream());
+    }
+
+    /** Returns the principal whose members the caller may remove. An operator may remove any member. */
+    Owner remover(RequestContext caller) {
+        return access.allows(caller, Operation.ALTER, Resource.CLUSTER) ? Owner.NONE : access.owner(caller);
     }
 
     /** Checks the result of a heartbeat, because the member's rights may have changed since it joined. */

@@ -12,6 +12,7 @@ import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
@@ -123,7 +124,8 @@ public final class GroupApi {
                         ? Optional.of(membership(request.getSubscription(), context))
                         : Optional.empty(),
                 owned);
-        return groups.ask(
+        return groups.as(access.owner(context))
+                .ask(
                         request.getGroup(),
                         heartbeat,
                         GroupReply.Assigned.class,
@@ -137,14 +139,19 @@ public final class GroupApi {
 
     public CompletionStage<LeaveGroupResponse> leaveGroup(LeaveGroupRequest request, RequestContext context) {
         access.require(context, Operation.READ, Resource.group(request.getGroup()));
-        return leaveUnchecked(request, context);
+        return leave(request, groupAccess.remover(context), context);
     }
 
     /** Removes a member that the broker runs for the caller. It must leave even if the caller has lost its rights. */
     public CompletionStage<LeaveGroupResponse> leaveUnchecked(LeaveGroupRequest request, RequestContext context) {
+        return leave(request, access.owner(context), context);
+    }
+
+    private CompletionStage<LeaveGroupResponse> leave(LeaveGroupRequest request, Owner caller, RequestContext context) {
         checkName("group", request.getGroup());
         checkName("member_id", request.getMemberId());
-        return groups.ask(
+        return groups.as(caller)
+                .ask(
                         request.getGroup(),
                         new GroupCommand.Leave(
                                 request.getGroup(), request.getMemberId(), request.getRetainAssignment()),
@@ -177,7 +184,7 @@ public final class GroupApi {
                             ? CompletableFuture.completedFuture(ValidatedOffset.rejected(denial))
                             : validate(commit, seen, Math.min(OFFSET_LOOKUP_TIMEOUT_MILLIS, timeout / 2)));
         }
-        return all(checks).thenCompose(offsets -> commit(request, offsets, timeout));
+        return all(checks).thenCompose(offsets -> commit(request, offsets, timeout, context));
     }
 
     private static TransactionalCommits.Claim claimOf(Transaction transaction) {
@@ -220,7 +227,7 @@ public final class GroupApi {
     }
 
     private CompletionStage<CommitOffsetsResponse> commit(
-            CommitOffsetsRequest request, List<ValidatedOffset> validated, long timeoutMillis) {
+            CommitOffsetsRequest request, List<ValidatedOffset> validated, long timeoutMillis, RequestContext context) {
         List<GroupCommand.PartitionOffset> valid =
                 validated.stream().flatMap(one -> one.offset().stream()).toList();
         GroupCommand.Commit commit = new GroupCommand.Commit(
@@ -230,9 +237,10 @@ public final class GroupApi {
             validated.forEach(one -> one.error().ifPresent(error -> {
                 throw error.asException();
             }));
-            reply = transactions.commit(claimOf(request.getTransaction()), commit, Optional.empty(), timeoutMillis);
+            reply = transactions.commit(
+                    claimOf(request.getTransaction()), commit, Optional.empty(), timeoutMillis, context);
         } else {
-            reply = groups.ask(request.getGroup(), commit, GroupReply.class, timeoutMillis);
+            reply = groups.as(access.owner(context)).ask(request.getGroup(), commit, GroupReply.class, timeoutMillis);
         }
         return reply.thenApply(GroupReply.OffsetsCommitted.class::cast).thenApply(committed -> {
             CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
@@ -313,7 +321,8 @@ public final class GroupApi {
         checkName("group", request.getGroup());
         GroupCoordinatorClient.ResetTarget to = resetTarget(request);
         List<PartitionTarget> chosen = targets(request.getPartitionsList());
-        return groups.reset(
+        return groups.as(access.owner(context))
+                .reset(
                         request.getGroup(),
                         committedPartitions -> request.getPartitionsCount() == 0
                                 ? allPartitionsOfTopics(committedPartitions, context)

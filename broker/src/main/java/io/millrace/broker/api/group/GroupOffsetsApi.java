@@ -165,9 +165,13 @@ public final class GroupOffsetsApi {
                 new GroupCommand.Commit(group, sender.memberId(), generation, List.copyOf(valid.values()), true);
         long timeout = timeouts.timeoutMillis(context);
         CompletionStage<GroupReply> sent = transaction.isPresent()
-                ? transactions.commit(transaction.get(), commit, Optional.of(sender.instanceId()), timeout)
-                : groups.ask(
-                        group, new GroupCommand.KafkaCommit(commit, sender.instanceId()), GroupReply.class, timeout);
+                ? transactions.commit(transaction.get(), commit, Optional.of(sender.instanceId()), timeout, context)
+                : groups.as(access.owner(context))
+                        .ask(
+                                group,
+                                new GroupCommand.KafkaCommit(commit, sender.instanceId()),
+                                GroupReply.class,
+                                timeout);
         return sent.thenApply(reply -> {
             if (reply instanceof GroupReply.Classic classic) {
                 return new CommitErrors(((ClassicReply.Status) classic.reply()).error(), errors);

@@ -5,6 +5,7 @@ import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
 
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
@@ -51,16 +52,24 @@ public final class TransactionalCommits {
 
     /** @param kafkaInstanceId present, possibly as an empty string, if the sender is a Kafka client */
     CompletionStage<GroupReply> commit(
-            Claim claim, GroupCommand.Commit commit, Optional<String> kafkaInstanceId, long timeoutMillis) {
+            Claim claim,
+            GroupCommand.Commit commit,
+            Optional<String> kafkaInstanceId,
+            long timeoutMillis,
+            RequestContext context) {
+        Owner caller = access.owner(context);
+        boolean forAnyMember = access.allows(context, Operation.ALTER, Resource.group(commit.group()));
         long deadline = transactions.nowMillis() + timeoutMillis;
         String id = claim.transactionalId();
         ProducerIdentity producer = new ProducerIdentity(claim.producerId(), (short) claim.epoch());
         Participants group = Participants.ofGroup(commit.group());
         CompletionStage<Long> numbered = claim.addGroup()
-                ? transactions.add(id, producer, group, deadline)
+                ? transactions.as(caller).add(id, producer, group, deadline)
                 : transactions.verify(id, producer, group, deadline);
-        return numbered.thenCompose(number -> groups.commitInTransaction(
-                        new GroupCommand.TransactionalCommit(commit, kafkaInstanceId, claim.producerId(), number),
+        return numbered.thenCompose(number -> groups.as(caller)
+                .commitInTransaction(
+                        new GroupCommand.TransactionalCommit(
+                                commit, kafkaInstanceId, claim.producerId(), number, forAnyMember),
                         deadline)
                 .exceptionallyCompose(thrown -> {
                     if (ApiException.unwrap(thrown) instanceof ApiException known

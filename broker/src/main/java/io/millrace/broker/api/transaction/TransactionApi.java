@@ -116,6 +116,7 @@ public final class TransactionApi {
         require(context, Operation.WRITE, id);
         TransactionalProducer producer = TransactionalProducer.of(request.getTransaction());
         return coordinators
+                .as(access.owner(context))
                 .end(id, producer.identity(), commit, true, true, deadline(context))
                 .thenApply(next -> {
                     EndTransactionResponse.Builder response = EndTransactionResponse.newBuilder();
@@ -178,6 +179,7 @@ public final class TransactionApi {
         // The coordinator stores this identity for a new id.
         previous.ifPresent(it -> TransactionalProducer.checkIdentity(it.producerId(), it.epoch()));
         return coordinators
+                .as(access.owner(context))
                 .init(id, timeoutMillis, previous.map(TransactionalProducer::identity), deadline(context))
                 .thenApply(identity -> TransactionalProducer.of(id, identity));
     }
@@ -226,8 +228,9 @@ public final class TransactionApi {
 
     private CompletionStage<Long> add(
             TransactionalProducer producer, Participants participants, RequestContext context) {
-        return coordinators.addInSharedEpoch(
-                producer.transactionalId(), producer.identity(), participants, deadline(context));
+        return coordinators
+                .as(access.owner(context))
+                .addInSharedEpoch(producer.transactionalId(), producer.identity(), participants, deadline(context));
     }
 
     /**
@@ -241,6 +244,7 @@ public final class TransactionApi {
         String id = producer.transactionalId();
         require(context, Operation.WRITE, id);
         return coordinators
+                .as(access.owner(context))
                 .end(id, producer.identity(), commit, bumpEpoch, false, deadline(context))
                 .thenApply(next -> next.map(identity -> TransactionalProducer.of(id, identity)));
     }

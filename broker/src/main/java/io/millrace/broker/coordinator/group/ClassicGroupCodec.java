@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.group;
 
 import com.google.protobuf.ByteString;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.classic.ClassicGroupMetadata.Phase;
 import io.millrace.broker.classic.ClassicMember;
@@ -34,6 +35,8 @@ final class ClassicGroupCodec {
                     .setInstanceId(member.instanceId())
                     .setClientId(member.clientId())
                     .setClientHost(member.clientHost())
+                    .setOwner(member.owner().principal())
+                    .setOwnerExempt(member.owner().exempt())
                     .setSessionTimeoutMillis(member.sessionTimeoutMillis())
                     .setRebalanceTimeoutMillis(member.rebalanceTimeoutMillis());
             member.protocols().forEach(protocol -> builder.addProtocolsBuilder()
@@ -67,7 +70,8 @@ final class ClassicGroupCodec {
                             .map(protocol -> new ClassicMember.Protocol(
                                     protocol.getName(),
                                     Bytes.wrap(protocol.getMetadata().toByteArray())))
-                            .toList()));
+                            .toList(),
+                    new Owner(member.getOwner(), member.getOwnerExempt())));
             if (member.hasAssignment()) {
                 assignments.put(
                         member.getMemberId(), Bytes.wrap(member.getAssignment().toByteArray()));

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
@@ -57,6 +58,17 @@ public final class GroupCoordinatorClient {
                 TopicName.GROUPS, GroupCoordinator.MESSAGES, metadata, gateway, controllerClient);
         this.gateway = gateway;
         this.limits = limits;
+    }
+
+    private GroupCoordinatorClient(GroupCoordinatorClient base, Owner caller) {
+        this.coordinators = base.coordinators.as(caller);
+        this.gateway = base.gateway;
+        this.limits = base.limits;
+    }
+
+    /** Returns a client that sends its commands on behalf of a principal. */
+    public GroupCoordinatorClient as(Owner caller) {
+        return new GroupCoordinatorClient(this, caller);
     }
 
     /** The groups of one coordinator. */

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredGrant;
 import io.millrace.broker.coordinator.format.StoredGroup;
 import io.millrace.broker.coordinator.format.StoredGroupRecord;
@@ -70,6 +71,11 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                     .setTransactionNumber(marker.transactionNumber()));
         } else if (record instanceof CoordinatorRecord.MarkerTombstone removed) {
             stored.setTransactionMarkerTombstone(removed.producerId());
+        } else if (record instanceof CoordinatorRecord.OwnerRecord it) {
+            stored.getOwnerBuilder()
+                    .setMemberId(it.memberId())
+                    .setPrincipal(it.owner().principal())
+                    .setExempt(it.owner().exempt());
         } else if (record instanceof CoordinatorRecord.Barrier) {
             stored.setBarrier(StoredMarker.getDefaultInstance());
         } else {
@@ -111,6 +117,11 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                         stored.getTransactionMarker().getTransactionNumber()));
             case TRANSACTION_MARKER_TOMBSTONE ->
                 Optional.of(new CoordinatorRecord.MarkerTombstone(group, stored.getTransactionMarkerTombstone()));
+            case OWNER -> {
+                var it = stored.getOwner();
+                yield Optional.of(new CoordinatorRecord.OwnerRecord(
+                        group, it.getMemberId(), new Owner(it.getPrincipal(), it.getExempt())));
+            }
             case BARRIER -> Optional.of(new CoordinatorRecord.Barrier(group));
             case TYPE_NOT_SET -> {
                 // A later type is a field with a new number. A known number with another wire type is malformed.

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.transaction;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient;
@@ -53,6 +54,18 @@ public final class TransactionCoordinatorClient {
         this.gateway = gateway;
         this.producerIds = producerIds;
         this.maxTimeoutMillis = maxTimeoutMillis;
+    }
+
+    private TransactionCoordinatorClient(TransactionCoordinatorClient base, Owner caller) {
+        this.coordinators = base.coordinators.as(caller);
+        this.gateway = base.gateway;
+        this.producerIds = base.producerIds;
+        this.maxTimeoutMillis = base.maxTimeoutMillis;
+    }
+
+    /** Returns a client that sends its commands on behalf of a principal. */
+    public TransactionCoordinatorClient as(Owner caller) {
+        return new TransactionCoordinatorClient(this, caller);
     }
 
     /** Returns the longest transaction timeout that {@link #init} accepts. */

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.transaction;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.format.StoredEndedTransaction;
 import io.millrace.broker.coordinator.format.StoredParticipants;
 import io.millrace.broker.coordinator.format.StoredProducer;
@@ -38,7 +39,11 @@ final class TransactionRecordCodec implements RecordCodec<TransactionRecord> {
     public Bytes encode(TransactionRecord record) {
         StoredTransactionRecord.Builder stored = StoredTransactionRecord.newBuilder();
         if (record instanceof TransactionRecord.Snapshot snapshot) {
-            stored.setSnapshot(encodeMetadata(snapshot.metadata()));
+            Owner owner = snapshot.use().owner();
+            stored.setSnapshot(encodeMetadata(snapshot.metadata())
+                    .setOwner(owner.principal())
+                    .setOwnerExempt(owner.exempt() && !owner.equals(Owner.NONE))
+                    .setUsedAtMillis(snapshot.use().atMillis()));
         } else if (record instanceof TransactionRecord.ParticipantsAdded added) {
             stored.setParticipantsAdded(encodeParticipants(added.participants()));
         } else if (record instanceof TransactionRecord.Tombstone) {
@@ -58,7 +63,12 @@ final class TransactionRecordCodec implements RecordCodec<TransactionRecord> {
         StoredTransactionRecord stored =
                 StoredTransactionRecord.parser().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
         return switch (stored.getTypeCase()) {
-            case SNAPSHOT -> Optional.of(new TransactionRecord.Snapshot(id, decodeMetadata(stored.getSnapshot())));
+            case SNAPSHOT -> {
+                StoredTransactionalId it = stored.getSnapshot();
+                var use = new TransactionRecord.LastUse(
+                        new Owner(it.getOwner(), it.getOwnerExempt()), it.getUsedAtMillis());
+                yield Optional.of(new TransactionRecord.Snapshot(id, decodeMetadata(it), use));
+            }
             case PARTICIPANTS_ADDED ->
                 Optional.of(
                         new TransactionRecord.ParticipantsAdded(id, decodeParticipants(stored.getParticipantsAdded())));
@@ -74,7 +84,7 @@ final class TransactionRecordCodec implements RecordCodec<TransactionRecord> {
         };
     }
 
-    private static StoredTransactionalId encodeMetadata(TransactionMetadata metadata) {
+    private static StoredTransactionalId.Builder encodeMetadata(TransactionMetadata metadata) {
         TransactionMetadata.Transaction transaction = metadata.transaction();
         StoredTransactionalId.Builder stored = StoredTransactionalId.newBuilder()
                 .setProducer(encodeProducer(metadata.producer()))
@@ -94,7 +104,7 @@ final class TransactionRecordCodec implements RecordCodec<TransactionRecord> {
                         .setOutcome(StoredEndedTransaction.Outcome.valueOf(
                                 ended.outcome().name()))
                         .setBumpedEpoch(ended.bumpedEpoch())));
-        return stored.build();
+        return stored;
     }
 
     private static TransactionMetadata decodeMetadata(StoredTransactionalId stored) throws IOException {

@@ -12,6 +12,7 @@ import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.CaughtUpView;
 import io.millrace.broker.capacity.CapacityRegistry;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
@@ -208,7 +209,7 @@ class GroupCoordinatorTest {
 
     private static GroupCommand classicJoin(String id) {
         ClassicMember member = new ClassicMember(
-                id, "", "", "", 60_000, 60_000, List.of(new ClassicMember.Protocol("p", Bytes.utf8("m"))));
+                id, "", "", "", 60_000, 60_000, List.of(new ClassicMember.Protocol("p", Bytes.utf8("m"))), Owner.NONE);
         return new GroupCommand.Classic(
                 GROUP, new ClassicCommand.Join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
     }

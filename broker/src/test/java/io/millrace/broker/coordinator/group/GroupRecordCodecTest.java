@@ -3,6 +3,7 @@ package io.millrace.broker.coordinator.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
@@ -92,8 +93,8 @@ class GroupRecordCodecTest {
                 new ClassicMember.Protocol("sticky", Bytes.utf8("s")),
                 new ClassicMember.Protocol("range", Bytes.EMPTY));
         List<ClassicMember> members = List.of(
-                new ClassicMember("b", "i", "c", "h", 10, 11, protocols),
-                new ClassicMember("a", "", "", "", 12, 13, protocols));
+                new ClassicMember("b", "i", "c", "h", 10, 11, protocols, Owner.NONE),
+                new ClassicMember("a", "", "", "", 12, 13, protocols, Owner.NONE));
         for (ClassicGroupMetadata.Phase phase : ClassicGroupMetadata.Phase.values()) {
             var record = new CoordinatorRecord.ClassicRecord(
                     "g",

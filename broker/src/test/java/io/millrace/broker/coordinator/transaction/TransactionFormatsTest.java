@@ -44,7 +44,8 @@ class TransactionFormatsTest {
                         100,
                         new TransactionMetadata.Transaction(status, 9, NEW, 11, BOTH),
                         Optional.of(new TransactionMetadata.EndedTransaction(OLD, outcome, true)),
-                        true));
+                        true),
+                TransactionRecord.LastUse.UNKNOWN);
     }
 
     private static Optional<TransactionRecord> decode(String hex) throws IOException {
@@ -79,7 +80,9 @@ class TransactionFormatsTest {
         var none = new TransactionMetadata.Transaction(TransactionStatus.EMPTY, 0, OLD, 0, Participants.NONE);
         assertStored(
                 new TransactionRecord.Snapshot(
-                        "t", new TransactionMetadata(OLD, Optional.empty(), 100, none, Optional.empty(), false)),
+                        "t",
+                        new TransactionMetadata(OLD, Optional.empty(), 100, none, Optional.empty(), false),
+                        TransactionRecord.LastUse.UNKNOWN),
                 "0a120a0408071001186422081a04080710012a00");
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.classic;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicCommand.Identity;
 import io.millrace.broker.classic.ClassicError;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -128,6 +130,18 @@ final class ClassicGroup {
     @Nullable ClassicMember predecessor(ClassicMember joining) {
         Session session = sessions.getOrDefault(joining.id(), byInstanceId.get(joining.instanceId()));
         return session == null ? null : session.member;
+    }
+
+    Stream<Owner> owners() {
+        return sessions.values().stream().map(session -> session.member.owner());
+    }
+
+    /** Returns whether the member id or the instance id belongs to another principal than the caller. */
+    boolean isForeign(Identity identity, Owner caller) {
+        return Stream.concat(
+                        Stream.ofNullable(sessions.get(identity.memberId())),
+                        Stream.ofNullable(byInstanceId.get(identity.instanceId())))
+                .anyMatch(session -> !session.member.owner().admits(caller));
     }
 
     ClassicError checkMember(Identity sender) {

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.group.classic;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicCommand.IdSource;
 import io.millrace.broker.classic.ClassicCommand.Identity;
@@ -16,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * The classic groups of one coordinator that have members. This class admits members within the limits, and schedules
@@ -34,7 +37,7 @@ public final class ClassicGroups {
     private record OfferedId(String group, String memberId) {}
 
     /** A group with the values that are currently recorded for it in {@link #schedule} and {@link #totalBytes}. */
-    private record Entry(String name, ClassicGroup group, long deadlineMillis, long bytes) {}
+    private record Entry(String name, ClassicGroup group, long deadlineMillis, Owner owner, long bytes) {}
 
     private final int membersMax;
     private final long initialDelayMillis;
@@ -44,7 +47,8 @@ public final class ClassicGroups {
     /** The expiry time of each offered id, oldest offer first. */
     private final Map<OfferedId, Long> offeredIds = new LinkedHashMap<>();
 
-    private long totalBytes;
+    /** A group counts against the fair share of its oldest member. */
+    private final Capacity totalBytes = new Capacity("classic_group_bytes", COORDINATOR_BYTES_MAX);
 
     /**
      * Creates a state machine without groups.
@@ -64,6 +68,22 @@ public final class ClassicGroups {
     /** Returns the current state of a group, or empty if it has no members. */
     public Optional<ClassicGroupMetadata> describe(String name) {
         return Optional.ofNullable(groups.get(name)).map(entry -> entry.group().metadata());
+    }
+
+    public Capacity capacity() {
+        return totalBytes;
+    }
+
+    /** Returns the principals of a group's members. */
+    public Stream<Owner> owners(String name) {
+        return Stream.ofNullable(groups.get(name))
+                .flatMap(entry -> entry.group().owners());
+    }
+
+    /** Returns whether the member id or the instance id belongs to another principal than the caller. */
+    public boolean isForeign(String name, Identity identity, Owner caller) {
+        Entry entry = groups.get(name);
+        return entry != null && entry.group().isForeign(identity, caller);
     }
 
     public int memberCount(String name) {
@@ -99,7 +119,8 @@ public final class ClassicGroups {
                 out.respond(requestId, new ClassicReply.Status(error));
             }
         } else if (command instanceof ClassicCommand.Sync sync) {
-            long bytesMax = Math.min(GROUP_ASSIGNMENT_BYTES_MAX, COORDINATOR_BYTES_MAX - totalBytes);
+            long bytesMax =
+                    Math.min(GROUP_ASSIGNMENT_BYTES_MAX, entry == null ? 0 : totalBytes.available(entry.owner()));
             group.sync(requestId, sync, bytesMax, nowMillis, out);
         } else if (command instanceof ClassicCommand.Leave leave) {
             List<ClassicError> errors = new ArrayList<>(group.leave(leave.members(), nowMillis, out));
@@ -132,7 +153,7 @@ public final class ClassicGroups {
             return ClassicError.INCONSISTENT_GROUP_PROTOCOL;
         } else if ((before == null && group.size() >= membersMax)
                 || group.memberBytes() + growth > GROUP_METADATA_BYTES_MAX
-                || totalBytes + growth > COORDINATOR_BYTES_MAX) {
+                || growth > totalBytes.available(group.owners().findFirst().orElse(member.owner()))) {
             return ClassicError.GROUP_MAX_SIZE_REACHED;
         } else if (join.idSource() == IdSource.OFFERED && !member.isStatic() && before == null) {
             offeredIds.put(id, nowMillis + member.sessionTimeoutMillis());
@@ -174,14 +195,18 @@ public final class ClassicGroups {
         Entry before = groups.remove(name);
         if (before != null) {
             schedule.remove(before);
-            totalBytes -= before.bytes();
+            totalBytes.add(before.owner(), -before.bytes());
         }
         if (group.size() > 0) {
-            Entry entry =
-                    new Entry(name, group, group.nextDeadlineMillis(), group.memberBytes() + group.assignmentBytes());
+            Entry entry = new Entry(
+                    name,
+                    group,
+                    group.nextDeadlineMillis(),
+                    group.owners().findFirst().orElseThrow(),
+                    group.memberBytes() + group.assignmentBytes());
             groups.put(name, entry);
             schedule.add(entry);
-            totalBytes += entry.bytes();
+            totalBytes.add(entry.owner(), entry.bytes());
         }
     }
 }

@@ -8,7 +8,6 @@ import io.millrace.broker.classic.ClassicReply;
 import io.millrace.broker.coordinator.group.classic.ClassicGroups;
 import io.millrace.broker.coordinator.group.classic.ClassicOutput;
 import io.millrace.broker.coordinator.group.classic.ConsumerProtocol;
-import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.protocol.Bytes;
 import java.util.HashSet;
@@ -27,13 +26,11 @@ final class ClassicMembership {
     private record WaitKey(long requestId) {}
 
     private final GroupTable table;
-    private final GroupStateMachine.Limits limits;
-    private final ClassicGroups groups;
+    final ClassicGroups groups;
     private long lastRequestId;
 
     ClassicMembership(GroupTable table, GroupStateMachine.Limits limits) {
         this.table = table;
-        this.limits = limits;
         this.groups = new ClassicGroups(limits.membersMax(), limits.initialRebalanceDelayMillis());
     }
 
@@ -52,17 +49,21 @@ final class ClassicMembership {
     GroupReply handle(GroupCommand.Classic request, DecisionBuilder decision) {
         String name = request.group();
         Optional<ConsumerGroup> group = table.group(name);
-        if (request.command() instanceof ClassicCommand.Join) {
+        ClassicCommand command = request.command();
+        if (command instanceof ClassicCommand.Join join) {
             if (group.isPresent() && !group.get().members().isEmpty()) {
                 return status(ClassicError.INCONSISTENT_GROUP_PROTOCOL);
-            } else if (!limits.admits(table, name)) {
-                return new GroupReply.Rejected(new ApiError.TooManyGroups(name, limits.groupsMax()));
             }
+            command = new ClassicCommand.Join(
+                    join.member().ownedBy(decision.caller),
+                    join.idSource(),
+                    join.protocolType(),
+                    join.canSkipAssignment());
         }
         // Generations continue the group's epochs, so that no number is used twice if the group switches protocols.
         int lastGeneration = group.map(ConsumerGroup::epoch).orElse(0L).intValue();
         Output out = new Output(decision, ++lastRequestId);
-        groups.handle(name, lastGeneration, lastRequestId, request.command(), decision.nowMillis, out);
+        groups.handle(name, lastGeneration, lastRequestId, command, decision.nowMillis, out);
         if (out.reply != null) {
             return out.reply;
         }

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
@@ -16,6 +17,9 @@ import java.util.TreeMap;
 public final class ConsumerGroup {
     static final String CLASSIC_PREFIX = "classic/";
 
+    /** The member id that stands for the principal that created the group. */
+    static final String CREATOR = "";
+
     private final String name;
     private long epoch;
     private long emptyMillis;
@@ -23,6 +27,8 @@ public final class ConsumerGroup {
     private Optional<ClassicGroupMetadata> classic = Optional.empty();
     private final SortedMap<String, Member> members = new TreeMap<>();
     private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
+    private final SortedMap<String, Owner> principals = new TreeMap<>();
+    private long offsetBytes;
 
     /** A cache, which is not part of the stored state. */
     final SubscriptionPatterns patterns = new SubscriptionPatterns();
@@ -43,9 +49,14 @@ public final class ConsumerGroup {
             classic = Optional.of(updated.metadata());
         } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
             members.remove(removed.memberId());
+            principals.remove(removed.memberId());
+        } else if (record instanceof CoordinatorRecord.OwnerRecord owned) {
+            principals.put(owned.memberId(), owned.owner());
         } else if (record instanceof CoordinatorRecord.OffsetRecord updated) {
+            offsetBytes += updated.committed().heapBytes() - offsetBytes(updated.partition());
             offsets.put(updated.partition(), updated.committed());
         } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
+            offsetBytes -= offsetBytes(removed.partition());
             offsets.remove(removed.partition());
         } else if (record instanceof CoordinatorRecord.GroupDamaged) {
             damaged = true;
@@ -61,6 +72,7 @@ public final class ConsumerGroup {
         if (damaged) {
             records.add(new CoordinatorRecord.GroupDamaged(name));
         }
+        principals.forEach((id, owner) -> records.add(new CoordinatorRecord.OwnerRecord(name, id, owner)));
         classic.ifPresent(metadata -> records.add(new CoordinatorRecord.ClassicRecord(name, metadata)));
         members.forEach((id, member) -> records.add(new CoordinatorRecord.MemberRecord(name, id, member)));
         offsets.forEach(
@@ -74,6 +86,19 @@ public final class ConsumerGroup {
 
     public long epoch() {
         return epoch;
+    }
+
+    Owner principalOf(String memberId) {
+        return principals.getOrDefault(memberId, Owner.NONE);
+    }
+
+    long offsetBytes() {
+        return offsetBytes;
+    }
+
+    long offsetBytes(PartitionKey partition) {
+        OffsetAndMetadata offset = offsets.get(partition);
+        return offset == null ? 0 : offset.heapBytes();
     }
 
     boolean isDamaged() {

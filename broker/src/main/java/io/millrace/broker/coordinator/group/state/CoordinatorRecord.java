@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.routing.PartitionKey;
 
@@ -24,9 +25,17 @@ public sealed interface CoordinatorRecord {
     /** The mark of a group that has lost a record. The group rejects its clients until it is deleted. */
     record GroupDamaged(String group) implements CoordinatorRecord {}
 
-    record MemberRecord(String group, String memberId, Member member) implements CoordinatorRecord {}
+    /** A record about one member. */
+    sealed interface OfMember extends CoordinatorRecord {
+        String memberId();
+    }
 
-    record MemberTombstone(String group, String memberId) implements CoordinatorRecord {}
+    record MemberRecord(String group, String memberId, Member member) implements OfMember {}
+
+    /** The principal that joined as a member or, if the member id is empty, that created the group. */
+    record OwnerRecord(String group, String memberId, Owner owner) implements OfMember {}
+
+    record MemberTombstone(String group, String memberId) implements OfMember {}
 
     /** The state of Kafka's classic protocol. A later {@link MemberRecord} discards it. */
     record ClassicRecord(String group, ClassicGroupMetadata metadata) implements CoordinatorRecord {}

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import java.util.HashMap;
@@ -12,6 +13,10 @@ import java.util.Optional;
 final class DecisionBuilder {
     private final GroupTable table;
     final long nowMillis;
+
+    /** The sender of the command, if the decision has one. */
+    Owner caller = Owner.NONE;
+
     private final Map<String, Long> epochs = new HashMap<>();
     /** The records by key. Only the last record for each key is written. */
     private final Map<Object, CoordinatorRecord> records = new LinkedHashMap<>();
@@ -34,10 +39,29 @@ final class DecisionBuilder {
     }
 
     void emit(CoordinatorRecord record) {
+        Optional<Owner> creator = table.group(record.group()).map(group -> group.principalOf(ConsumerGroup.CREATOR));
+        // Without adoption, the offsets in a restored or operator-created group would count for no fair share.
+        boolean adopts = !caller.exempt() && creator.filter(Owner::exempt).isPresent();
+        boolean creates = creator.isEmpty() && record instanceof CoordinatorRecord.GroupRecord;
+        if (adopts
+                && (record instanceof CoordinatorRecord.OffsetRecord
+                        || record instanceof CoordinatorRecord.PendingOffset)) {
+            recordOwner(record.group(), ConsumerGroup.CREATOR);
+        }
         table.apply(record);
         Object key = keyOf(record);
         records.remove(key);
         records.put(key, record);
+        if (creates) {
+            recordOwner(record.group(), ConsumerGroup.CREATOR);
+        }
+    }
+
+    /** Binds a new member or group to the caller. */
+    void recordOwner(String group, String memberId) {
+        if (!caller.equals(Owner.NONE)) {
+            emit(new CoordinatorRecord.OwnerRecord(group, memberId, caller));
+        }
     }
 
     /** Supplies the reply for a deferred request, if one waits. A later call for the same key replaces the reply. */
@@ -78,6 +102,8 @@ final class DecisionBuilder {
             return List.of(removed.group(), removed.producerId(), removed.partition());
         } else if (record instanceof CoordinatorRecord.Transactional marker) {
             return List.of(marker.group(), marker.producerId());
+        } else if (record instanceof CoordinatorRecord.OwnerRecord owned) {
+            return List.of(owned.group(), owned.memberId());
         } else if (record instanceof CoordinatorRecord.ClassicRecord) {
             return List.of(record.group());
         }

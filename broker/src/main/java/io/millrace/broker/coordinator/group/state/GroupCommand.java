@@ -138,8 +138,14 @@ public sealed interface GroupCommand {
      *
      * @param kafkaInstanceId present, possibly as an empty string, if the sender is a Kafka client
      * @param transactionNumber the number that the transaction coordinator returned for this group
+     * @param forAnyMember whether the producer may commit for the member of another principal
      */
-    record TransactionalCommit(Commit commit, Optional<String> kafkaInstanceId, long producerId, long transactionNumber)
+    record TransactionalCommit(
+            Commit commit,
+            Optional<String> kafkaInstanceId,
+            long producerId,
+            long transactionNumber,
+            boolean forAnyMember)
             implements GroupCommand {
         @Override
         public String group() {

@@ -9,7 +9,9 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The members of groups with server-side assignment: their sessions, their assignments and the native protocol.
@@ -215,9 +217,6 @@ final class GroupMembership {
             return Optional.of(new ApiError.InstanceIdInUse(
                     name, membership.instanceId(), previousInstance.get().getKey()));
         }
-        if (!limits.admits(table, name)) {
-            return Optional.of(new ApiError.TooManyGroups(name, limits.groupsMax()));
-        }
         int members = table.group(name).map(group -> group.members().size()).orElse(0);
         if (previousInstance.isEmpty() && members >= limits.membersMax()) {
             return Optional.of(new ApiError.GroupFull(name, limits.membersMax()));
@@ -230,6 +229,7 @@ final class GroupMembership {
             remove(name, previousInstance.get().getKey(), decision);
         }
         decision.emit(new CoordinatorRecord.MemberRecord(name, memberId, member));
+        decision.recordOwner(name, memberId);
         SessionTracker.Key key = new SessionTracker.Key(name, memberId);
         sessions.renew(key, decision.nowMillis + membership.sessionTimeoutMillis());
         // This may be a delayed duplicate of a join whose member has expired. This fences that member's earlier epoch.
@@ -341,8 +341,12 @@ final class GroupMembership {
 
     /** Recomputes the target assignment, and emits records only for the members whose target changed. */
     void updateTargets(ConsumerGroup group, DecisionBuilder decision) {
-        targets.of(group, topics).forEach((id, target) -> {
+        targets.of(group, topics).forEach((id, proposed) -> {
             Member member = group.member(id).orElseThrow();
+            SortedSet<PartitionKey> target = new TreeSet<>(proposed);
+            if (table.isFarAboveShare(group.principalOf(id))) {
+                target.retainAll(member.target());
+            }
             if (!member.target().equals(target)) {
                 decision.emit(new CoordinatorRecord.MemberRecord(group.name(), id, member.withTarget(target)));
             }

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
@@ -40,21 +42,18 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
      * @param deposedMillisMax how long a deposed coordinator may keep acknowledging heartbeats before it notices; its
      *     successor extends all sessions by this time
      * @param initialRebalanceDelayMillis how long the first rebalance of a classic group waits for another member
+     * @param bytesMax the estimated heap size of all members and offsets, without classic members
      */
     public record Limits(
             int groupsMax,
             int membersMax,
             long offsetsRetentionMillis,
             long deposedMillisMax,
-            long initialRebalanceDelayMillis) {
-        /** Creates limits without an initial rebalance delay. */
+            long initialRebalanceDelayMillis,
+            long bytesMax) {
+        /** Creates limits without an initial rebalance delay or a limit on bytes. */
         public Limits(int groupsMax, int membersMax, long offsetsRetentionMillis, long deposedMillisMax) {
-            this(groupsMax, membersMax, offsetsRetentionMillis, deposedMillisMax, 0);
-        }
-
-        /** Returns whether the group exists or can be created. */
-        boolean admits(GroupTable table, String group) {
-            return table.group(group).isPresent() || table.groups().size() < groupsMax;
+            this(groupsMax, membersMax, offsetsRetentionMillis, deposedMillisMax, 0, Long.MAX_VALUE);
         }
 
         private long emptyRecordIntervalMillis() {
@@ -70,6 +69,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private final ClassicMembership classic;
     private final TransactionalOffsets transactions;
     private final OffsetCommits commits;
+    private final GroupAdmission admission;
     /** For each empty group, the local time since which its emptiness has not been recorded in the log. */
     private final Map<String, Long> emptySince = new HashMap<>();
 
@@ -90,14 +90,21 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         this.kafkaConsumers = new KafkaConsumerMembership(table, membership);
         this.classic = new ClassicMembership(table, limits);
         this.transactions = new TransactionalOffsets(table, nowMillis);
-        this.commits = new OffsetCommits(table, limits, classic, transactions, this::markInUse);
+        this.commits = new OffsetCommits(table, classic, transactions, this::markInUse);
+        this.admission = new GroupAdmission(table, membership, classic.groups, limits.groupsMax());
         this.limits = limits;
+        table.setLimits(limits);
         this.emptyRecordedMillis = nowMillis;
         for (ConsumerGroup group : table.groups().values()) {
             membership.takeOver(group, nowMillis + limits.deposedMillisMax());
             classic.takeOver(group, nowMillis + limits.deposedMillisMax());
             trackEmptiness(group.name(), nowMillis);
         }
+    }
+
+    @Override
+    public List<Capacity> capacities() {
+        return List.of(table.groupCount, table.bytes, classic.groups.capacity());
     }
 
     public GroupTable table() {
@@ -131,8 +138,17 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     @Override
     public Decision<CoordinatorRecord, GroupReply> handle(GroupCommand command, long nowMillis) {
+        return handle(command, Owner.NONE, nowMillis);
+    }
+
+    @Override
+    public Decision<CoordinatorRecord, GroupReply> handle(GroupCommand command, Owner caller, long nowMillis) {
         DecisionBuilder decision = new DecisionBuilder(table, nowMillis);
-        GroupReply reply = reply(command, decision);
+        decision.caller = caller;
+        GroupReply reply = admission
+                .check(command, caller)
+                .map(GroupStateMachine::error)
+                .orElseGet(() -> reply(command, decision));
         return new Decision<>(finish(decision), reply, decision.deferral());
     }
 

@@ -1,10 +1,13 @@
 package io.millrace.broker.coordinator.group.state;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -15,11 +18,56 @@ public final class GroupTable {
     /** Kept apart from the groups, because a marker must be remembered even if its group does not exist. */
     private final TreeMap<String, GroupTransactions> transactions = new TreeMap<>();
 
+    private long groupsMax;
+    private long bytesMax;
+
+    final Capacity groupCount = new Capacity("consumer_groups", () -> groupsMax);
+
+    /** Estimated heap. A member counts for its own principal, and offsets count for the group's creator. */
+    final Capacity bytes = new Capacity("consumer_group_bytes", () -> bytesMax);
+
+    void setLimits(GroupStateMachine.Limits limits) {
+        groupsMax = limits.groupsMax();
+        bytesMax = limits.bytesMax();
+    }
+
+    /** New partitions enlarge assignments without a request that could be refused. That stops at 60% of the limit. */
+    boolean isFarAboveShare(Owner owner) {
+        return !owner.exempt() && bytes.heldBy(owner) > bytesMax / 5 * 3;
+    }
+
     /**
      * Applies a record. Accepts records in any state, because a truncated log may start in the middle of a group's
      * history.
      */
     public void apply(CoordinatorRecord record) {
+        charge(record, -1);
+        change(record);
+        charge(record, 1);
+    }
+
+    /** Adds or subtracts the state that a record can change. */
+    private void charge(CoordinatorRecord record, long sign) {
+        ConsumerGroup group = groups.get(record.group());
+        if (group == null) {
+            return;
+        }
+        Owner creator = group.principalOf(ConsumerGroup.CREATOR);
+        groupCount.add(creator, sign);
+        bytes.add(
+                creator,
+                sign * (group.offsetBytes() + transactions(group.name()).heapBytes()));
+        Set<String> memberIds = record instanceof CoordinatorRecord.OfMember it
+                ? Set.of(it.memberId())
+                : record instanceof CoordinatorRecord.GroupTombstone
+                        ? group.members().keySet()
+                        : Set.of();
+        for (String id : memberIds) {
+            group.member(id).ifPresent(member -> bytes.add(group.principalOf(id), sign * member.heapBytes()));
+        }
+    }
+
+    private void change(CoordinatorRecord record) {
         if (record instanceof CoordinatorRecord.Transactional transactional) {
             GroupTransactions known = transactions.computeIfAbsent(record.group(), GroupTransactions::new);
             known.apply(transactional);

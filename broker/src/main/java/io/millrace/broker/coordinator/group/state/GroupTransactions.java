@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** The pending offsets and last markers of one group, by producer id, built from its coordinator records. */
 final class GroupTransactions {
@@ -16,6 +17,7 @@ final class GroupTransactions {
     private final String group;
     private final SortedMap<Long, SortedMap<PartitionKey, PendingOffset>> pending = new TreeMap<>();
     private final SortedMap<Long, Long> lastMarkers = new TreeMap<>();
+    private long heapBytes;
 
     /** The offsets of {@link #pending} by partition and producer id, so that a commit need not visit every producer. */
     private final Map<PartitionKey, SortedMap<Long, PendingOffset>> byPartition = new TreeMap<>();
@@ -29,7 +31,8 @@ final class GroupTransactions {
         long producerId = record.producerId();
         SortedMap<PartitionKey, PendingOffset> offsets = pending.computeIfAbsent(producerId, id -> new TreeMap<>());
         if (record instanceof PendingOffset added) {
-            offsets.put(added.partition(), added);
+            heapBytes += added.offset().heapBytes();
+            release(offsets.put(added.partition(), added));
             byPartition
                     .computeIfAbsent(added.partition(), first -> new TreeMap<>())
                     .put(producerId, added);
@@ -49,11 +52,19 @@ final class GroupTransactions {
     }
 
     private void remove(Map<PartitionKey, PendingOffset> ofProducer, long producerId, PartitionKey partition) {
-        ofProducer.remove(partition);
+        release(ofProducer.remove(partition));
         Map<Long, PendingOffset> ofPartition = byPartition.get(partition);
         if (ofPartition != null && ofPartition.remove(producerId) != null && ofPartition.isEmpty()) {
             byPartition.remove(partition);
         }
+    }
+
+    private void release(@Nullable PendingOffset removed) {
+        heapBytes -= removed == null ? 0 : removed.offset().heapBytes();
+    }
+
+    long heapBytes() {
+        return heapBytes;
     }
 
     List<CoordinatorRecord> records() {

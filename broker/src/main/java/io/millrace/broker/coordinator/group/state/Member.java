@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -95,6 +96,15 @@ public record Member(
         SortedMap<PartitionKey, Long> held = ownedSince();
         held.putAll(revokingSince());
         return held;
+    }
+
+    /** Returns the estimated heap size of a member that has no partitions. */
+    static long heapBytes(Set<String> topics) {
+        return 2_048 + topics.stream().mapToLong(topic -> 80L + topic.length()).sum();
+    }
+
+    long heapBytes() {
+        return heapBytes(settings.topics()) + 128L * target.size();
     }
 
     boolean isKafkaConsumer() {

@@ -13,4 +13,9 @@ public record OffsetAndMetadata(long offset, String metadata, int leaderEpoch) {
     public OffsetAndMetadata(long offset, String metadata) {
         this(offset, metadata, NO_LEADER_EPOCH);
     }
+
+    /** Returns the estimated heap size of a stored offset. */
+    long heapBytes() {
+        return 128 + 2L * metadata.length();
+    }
 }

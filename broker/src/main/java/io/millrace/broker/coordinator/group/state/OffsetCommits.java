@@ -15,7 +15,6 @@ import java.util.function.Function;
 /** The offset commits of all protocols, inside and outside transactions, with the checks of their senders. */
 final class OffsetCommits {
     private final GroupTable table;
-    private final GroupStateMachine.Limits limits;
     private final ClassicMembership classic;
     private final TransactionalOffsets transactions;
     private final BiConsumer<String, DecisionBuilder> markInUse;
@@ -24,12 +23,10 @@ final class OffsetCommits {
     /** @param markInUse creates a group, or restarts the retention period of an empty one */
     OffsetCommits(
             GroupTable table,
-            GroupStateMachine.Limits limits,
             ClassicMembership classic,
             TransactionalOffsets transactions,
             BiConsumer<String, DecisionBuilder> markInUse) {
         this.table = table;
-        this.limits = limits;
         this.classic = classic;
         this.transactions = transactions;
         this.markInUse = markInUse;
@@ -65,7 +62,7 @@ final class OffsetCommits {
         if (request.kafkaInstanceId().isEmpty()) {
             rejection = checkSender(commit);
         } else if (commit.epoch() < 0 && commit.memberId().isEmpty()) {
-            rejection = checkCapacity(commit.group()); // before KIP-447, a producer did not know the member
+            rejection = Optional.empty(); // before KIP-447, a producer did not know the member
         } else {
             rejection = checkKafkaSender(commit, request.kafkaInstanceId().get(), true, decision);
         }
@@ -115,7 +112,7 @@ final class OffsetCommits {
         if (commit.memberId().isEmpty()) {
             int members =
                     table.group(group).map(known -> known.members().size()).orElse(0) + classic.memberCount(group);
-            return members > 0 ? rejected(new ApiError.GroupNotEmpty(group, members)) : checkCapacity(group);
+            return members > 0 ? rejected(new ApiError.GroupNotEmpty(group, members)) : Optional.empty();
         }
         Member member = member(commit).orElse(null);
         if (member == null) {
@@ -131,12 +128,6 @@ final class OffsetCommits {
             return rejected(new ApiError.FencedMemberEpoch(group, commit.memberId(), commit.epoch(), member.epoch()));
         }
         return Optional.empty();
-    }
-
-    private Optional<GroupReply> checkCapacity(String group) {
-        return limits.admits(table, group)
-                ? Optional.empty()
-                : rejected(new ApiError.TooManyGroups(group, limits.groupsMax()));
     }
 
     private static Optional<GroupReply> rejected(ApiError error) {

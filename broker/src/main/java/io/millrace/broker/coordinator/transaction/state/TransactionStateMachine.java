@@ -5,6 +5,8 @@ import static io.millrace.broker.coordinator.transaction.state.Rejections.reject
 import static io.millrace.broker.coordinator.transaction.state.Rejections.rejectStaleWrite;
 import static io.millrace.broker.coordinator.transaction.state.Rejections.rejected;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
@@ -72,6 +74,7 @@ public final class TransactionStateMachine
     private record Unmarked(NavigableSet<PartitionKey> partitions, NavigableSet<String> groups) {}
 
     private final TransactionTable table;
+    private final TransactionCapacities capacities;
     private final Limits limits;
     private final int brokerId;
     /** The wall clock minus the monotonic clock at loading. Later jumps of the wall clock have no effect. */
@@ -86,6 +89,7 @@ public final class TransactionStateMachine
 
     // The event that is being handled, and its output.
     private long nowMillis;
+    private Owner caller = Owner.NONE;
     private final List<TransactionRecord> records = new ArrayList<>();
     private final List<StateChange.Completion<TransactionReply>> completions = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
@@ -99,6 +103,7 @@ public final class TransactionStateMachine
     public TransactionStateMachine(
             TransactionTable table, Limits limits, int brokerId, long nowMillis, long wallMillis) {
         this.table = table;
+        this.capacities = new TransactionCapacities(table, limits.idsMax());
         this.limits = limits;
         this.brokerId = brokerId;
         this.nowMillis = nowMillis;
@@ -111,7 +116,19 @@ public final class TransactionStateMachine
     }
 
     @Override
+    public List<Capacity> capacities() {
+        return List.of(capacities.ids, capacities.participants);
+    }
+
+    @Override
     public Decision<TransactionRecord, TransactionReply> handle(TransactionCommand command, long nowMillis) {
+        return handle(command, Owner.NONE, nowMillis);
+    }
+
+    @Override
+    public Decision<TransactionRecord, TransactionReply> handle(
+            TransactionCommand command, Owner caller, long nowMillis) {
+        this.caller = caller;
         this.nowMillis = nowMillis;
         deferral = Optional.empty();
         TransactionReply reply = dispatch(command);
@@ -176,13 +193,17 @@ public final class TransactionStateMachine
     // Producers.
 
     private TransactionReply create(TransactionCommand.Init init) {
+        var limit = new ApiError.TransactionLimitReached("transactional ids per coordinator", limits.idsMax());
+        Optional<ApiError> full = capacities.ids.check(caller, 1, limit);
+        Optional<String> evicted = full.flatMap(error -> capacities.evictable(caller, wallMillis()));
         if (init.id().isEmpty()) {
             return rejected(new ApiError.InvalidRequest("transactional_id", "must not be empty"));
-        } else if (table.all().size() >= limits.idsMax()) {
-            return rejected(new ApiError.TransactionLimitReached("transactional ids per coordinator", limits.idsMax()));
+        } else if (full.isPresent() && evicted.isEmpty()) {
+            return rejected(full.get());
         } else if (init.spareProducerId() == TransactionCommand.NO_SPARE) {
             return new TransactionReply.ProducerIdNeeded();
         }
+        evicted.ifPresent(this::forget);
         ProducerIdentity producer = new ProducerIdentity(init.spareProducerId(), (short) 0);
         store(
                 init.id(),
@@ -236,11 +257,14 @@ public final class TransactionStateMachine
             return new TransactionReply.Added(transaction.number());
         }
         Participants all = transaction.participants().plus(add.participants());
+        Optional<ApiError> full = capacities.checkGrowth(id, transaction.participants(), all);
         if (all.partitions().size() > limits.partitionsMax()) {
             return rejected(
                     new ApiError.TransactionLimitReached("partitions in a transaction", limits.partitionsMax()));
         } else if (all.groups().size() > limits.groupsMax()) {
             return rejected(new ApiError.TransactionLimitReached("groups in a transaction", limits.groupsMax()));
+        } else if (full.isPresent()) {
+            return rejected(full.get());
         } else if (isOpen) {
             write(new TransactionRecord.ParticipantsAdded(id, add.participants()));
             return new TransactionReply.Added(transaction.number());
@@ -438,8 +462,7 @@ public final class TransactionStateMachine
             if (state.status() == TransactionStatus.ONGOING) {
                 store(id, decide(state, TransactionOutcome.ABORTED_BY_TIMEOUT, true));
             } else {
-                write(new TransactionRecord.Tombstone(id));
-                deadlines.remove(id);
+                forget(id);
             }
         }
         return takeChange();
@@ -453,16 +476,23 @@ public final class TransactionStateMachine
     @Override
     public List<TransactionRecord> snapshot(String id) {
         TransactionMetadata state = table.get(id);
-        return state == null ? List.of() : List.of(new TransactionRecord.Snapshot(id, state));
+        return state == null ? List.of() : List.of(new TransactionRecord.Snapshot(id, state, table.lastUse(id)));
+    }
+
+    /** Deletes an idle id. Its producer cannot open a transaction, because the id gets a new producer id next time. */
+    private void forget(String id) {
+        write(new TransactionRecord.Tombstone(id));
+        deadlines.remove(id);
     }
 
     private void store(String id, TransactionMetadata state) {
-        write(new TransactionRecord.Snapshot(id, state));
+        Owner owner = table.get(id) == null ? caller : table.lastUse(id).owner();
+        write(new TransactionRecord.Snapshot(id, state, new TransactionRecord.LastUse(owner, wallMillis())));
         track(id, state);
     }
 
     private void write(TransactionRecord record) {
-        table.apply(record);
+        capacities.apply(record);
         records.add(record);
     }
 

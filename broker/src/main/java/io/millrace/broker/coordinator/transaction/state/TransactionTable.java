@@ -1,6 +1,8 @@
 package io.millrace.broker.coordinator.transaction.state;
 
 import java.util.Collections;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -11,11 +13,13 @@ public final class TransactionTable {
             TransactionMetadata.initial(new ProducerIdentity(-1, (short) 0), 0);
 
     private final NavigableMap<String, TransactionMetadata> byId = new TreeMap<>();
+    private final Map<String, TransactionRecord.LastUse> uses = new HashMap<>();
 
     public void apply(TransactionRecord record) {
         String id = record.id();
         if (record instanceof TransactionRecord.Snapshot snapshot) {
             byId.put(id, snapshot.metadata());
+            uses.put(id, snapshot.use());
         } else if (record instanceof TransactionRecord.ParticipantsAdded added) {
             // A truncated log may start with this record. A checkpoint of the id then follows.
             byId.computeIfPresent(
@@ -25,6 +29,7 @@ public final class TransactionTable {
                                     before.transaction().participants().plus(added.participants()))));
         } else if (record instanceof TransactionRecord.Tombstone) {
             byId.remove(id);
+            uses.remove(id);
         } else if (record instanceof TransactionRecord.Damaged) {
             byId.put(id, byId.getOrDefault(id, UNKNOWN).asDamaged());
         }
@@ -37,5 +42,9 @@ public final class TransactionTable {
 
     @Nullable TransactionMetadata get(String id) {
         return byId.get(id);
+    }
+
+    TransactionRecord.LastUse lastUse(String id) {
+        return uses.getOrDefault(id, TransactionRecord.LastUse.UNKNOWN);
     }
 }

@@ -6,6 +6,7 @@ import static io.millrace.broker.listener.kafka.group.GroupCalls.orEmpty;
 import static io.millrace.broker.listener.kafka.group.GroupCalls.orNull;
 
 import io.millrace.broker.api.group.ClassicGroupApi;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicCommand.IdSource;
 import io.millrace.broker.classic.ClassicError;
@@ -61,7 +62,8 @@ final class ClassicGroupHandlers {
                 data.rebalanceTimeoutMs() > 0 ? data.rebalanceTimeoutMs() : data.sessionTimeoutMs(),
                 data.protocols().stream()
                         .map(protocol -> new ClassicMember.Protocol(protocol.name(), Bytes.wrap(protocol.metadata())))
-                        .toList());
+                        .toList(),
+                Owner.NONE);
         ClassicCommand join = new ClassicCommand.Join(
                 member, source, data.protocolType(), request.version() >= SKIP_ASSIGNMENT_VERSION);
         return send(

@@ -2,6 +2,7 @@ package io.millrace.broker.coordinator.group.classic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicCommand.IdSource;
 import io.millrace.broker.classic.ClassicCommand.Identity;
@@ -162,7 +163,7 @@ class ClassicGroupsTest implements ClassicOutput {
 
     private long join(String id, String instanceId, IdSource source, List<ClassicMember.Protocol> protocols) {
         return send(new ClassicCommand.Join(
-                new ClassicMember(id, instanceId, "", "", SESSION_MILLIS, REBALANCE_MILLIS, protocols),
+                new ClassicMember(id, instanceId, "", "", SESSION_MILLIS, REBALANCE_MILLIS, protocols, Owner.NONE),
                 source,
                 "consumer",
                 true));

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.group.classic;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicCommand.IdSource;
 import io.millrace.broker.classic.ClassicCommand.Identity;
@@ -88,8 +89,8 @@ final class SimulatedClassicMember {
         IdSource source = !knownId.isEmpty() ? IdSource.CLIENT : oldClient ? IdSource.GENERATED : IdSource.OFFERED;
         call(REBALANCE_MILLIS + 500, this::join, this::onJoined, id -> {
             String joiningId = knownId.isEmpty() ? "member-" + id : knownId;
-            ClassicMember member =
-                    new ClassicMember(joiningId, instanceId, "c", "h", SESSION_MILLIS, REBALANCE_MILLIS, protocols);
+            ClassicMember member = new ClassicMember(
+                    joiningId, instanceId, "c", "h", SESSION_MILLIS, REBALANCE_MILLIS, protocols, Owner.NONE);
             world.handle(id, new ClassicCommand.Join(member, source, "consumer", !oldClient));
         });
     }

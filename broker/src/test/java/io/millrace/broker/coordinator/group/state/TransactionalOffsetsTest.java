@@ -53,11 +53,11 @@ class TransactionalOffsetsTest {
 
     private GroupReply add(long producerId, long number, long offset) {
         return handle(new GroupCommand.TransactionalCommit(
-                commit("", -1, offset, true), Optional.of(""), producerId, number));
+                commit("", -1, offset, true), Optional.of(""), producerId, number, false));
     }
 
     private GroupReply addNative(GroupCommand.Commit commit) {
-        return handle(new GroupCommand.TransactionalCommit(commit, Optional.empty(), 1, 1));
+        return handle(new GroupCommand.TransactionalCommit(commit, Optional.empty(), 1, 1, false));
     }
 
     private void end(long producerId, long number, boolean commit) {
@@ -172,7 +172,7 @@ class TransactionalOffsetsTest {
 
     @Test
     void sendersAreCheckedAndARejectedPartitionRejectsAll() {
-        var stranger = new GroupCommand.TransactionalCommit(commit("b", 1, 5, true), Optional.of(""), 1, 1);
+        var stranger = new GroupCommand.TransactionalCommit(commit("b", 1, 5, true), Optional.of(""), 1, 1, false);
         assertThat(handle(stranger)).isEqualTo(ClassicMembership.status(ClassicError.UNKNOWN_MEMBER_ID));
         var settings = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", 9_000, 9_000, Optional.empty());
         handle(new GroupCommand.Heartbeat(G, "a", 0, Optional.of(settings), Set.of()));
@@ -192,7 +192,7 @@ class TransactionalOffsetsTest {
         var large = new GroupCommand.Commit(G, "", 0, positions(500, "x".repeat(4_000)), false);
         assertThat(addNative(large)).isInstanceOf(GroupReply.OffsetsCommitted.class);
         assertRejected(
-                handle(new GroupCommand.TransactionalCommit(large, Optional.empty(), 2, 1)),
+                handle(new GroupCommand.TransactionalCommit(large, Optional.empty(), 2, 1, false)),
                 ApiError.TransactionLimitReached.class);
     }
 

@@ -219,7 +219,8 @@ final class SimulatedProducer {
                                     commit,
                                     isKafka ? Optional.of("") : Optional.empty(),
                                     producer.producerId(),
-                                    number),
+                                    number,
+                                    false),
                             respond),
                     this::finishWrite);
         }

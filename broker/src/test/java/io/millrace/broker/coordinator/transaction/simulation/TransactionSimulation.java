@@ -150,7 +150,9 @@ final class TransactionSimulation {
                 nextProducerId(), (short) (ProducerIdentity.EPOCH_MAX - network.random.nextInt(12)));
         var none = new TransactionMetadata.Transaction(TransactionStatus.EMPTY, 0, producer, 0, Participants.NONE);
         return new TransactionRecord.Snapshot(
-                id, new TransactionMetadata(producer, Optional.empty(), TIMEOUT_MILLIS, none, Optional.empty(), false));
+                id,
+                new TransactionMetadata(producer, Optional.empty(), TIMEOUT_MILLIS, none, Optional.empty(), false),
+                TransactionRecord.LastUse.UNKNOWN);
     }
 
     long nextProducerId() {
@@ -190,7 +192,8 @@ final class TransactionSimulation {
                                 request.commit(),
                                 request.kafkaInstanceId(),
                                 request.producerId(),
-                                request.transactionNumber() + 1),
+                                request.transactionNumber() + 1,
+                                false),
                         respond);
             } else {
                 respond.accept(reply instanceof GroupReply.OffsetsCommitted);

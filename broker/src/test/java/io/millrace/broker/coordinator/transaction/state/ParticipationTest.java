@@ -42,7 +42,7 @@ class ParticipationTest {
 
     private static Status status(TransactionMetadata state, ProducerIdentity producer, Participants participants) {
         TransactionTable table = new TransactionTable();
-        table.apply(new TransactionRecord.Snapshot("id", state));
+        table.apply(new TransactionRecord.Snapshot("id", state, TransactionRecord.LastUse.UNKNOWN));
         return Participation.statusesOf(List.of(new Participation(producer, participants)), table)
                 .get(0);
     }

@@ -502,7 +502,8 @@ class TransactionStateMachineTest {
     }
 
     private void openAtTheLastEpoch() {
-        log.add(new TransactionRecord.Snapshot(ID, TransactionMetadata.initial(epoch(EPOCH_MAX), TIMEOUT)));
+        log.add(new TransactionRecord.Snapshot(
+                ID, TransactionMetadata.initial(epoch(EPOCH_MAX), TIMEOUT), TransactionRecord.LastUse.UNKNOWN));
         failOver(0);
         add(EPOCH_MAX, A);
     }
