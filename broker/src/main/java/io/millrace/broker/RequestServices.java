@@ -8,6 +8,7 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.admin.PartitionShares;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
@@ -136,6 +137,8 @@ final class RequestServices {
         core.scheduler()
                 .connect(new SchedulerEffects(
                         topics::metadata, payloads, producer, topicChanges, core.backgroundWork()));
+        SchedulerClient schedulers = new SchedulerClient(topics::metadata, gateway, topicChanges, payloads);
+        registerClusterCapacities(schedulers);
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax(), quotas::owner);
 
@@ -155,7 +158,7 @@ final class RequestServices {
                 topicChanges,
                 new LeaderTransferClient(system, core.controller()),
                 producerIds,
-                new SchedulerClient(topics::metadata, gateway, topicChanges, payloads),
+                schedulers,
                 groups,
                 transactions,
                 inspection,
@@ -196,6 +199,14 @@ final class RequestServices {
                                 .message()));
         resources.metrics().registerRoutes(core.routes());
         core.shares().connect(metadata, reader, producer, controller, access);
+    }
+
+    private void registerClusterCapacities(SchedulerClient schedulers) {
+        CapacityRegistry registry = resources.metrics().capacities();
+        Supplier<ClusterMetadata> metadata = shared.metadata()::current;
+        registry.register(
+                () -> schedulers.usage(metadata.get(), settings.scheduling().pendingMax()));
+        registry.register(() -> PartitionShares.of(metadata.get(), "").usage());
     }
 
     private Authenticator newAuthenticator() {

@@ -158,6 +158,10 @@ final class ControllerDecisions {
                     "the name has " + request.name().length() + " characters; a new topic's name may have at most "
                             + TopicName.NEW_LENGTH_MAX));
         }
+        int allowed = request.allowance().remainingFor(request.name(), metadata);
+        if (partitions > allowed) {
+            return new Respond(new ControllerReply.InvalidPartitions(partitions, allowed));
+        }
         int defaultFactor = assignment.isEmpty()
                 ? Math.min(DEFAULT_REPLICATION_FACTOR, metadata.activeBrokers().size())
                 : assignment.get(0).size();
@@ -179,7 +183,8 @@ final class ControllerDecisions {
                 topicUuids.get(),
                 replicationFactor,
                 assignment.isEmpty() ? place(metadata, live, weights.get(), partitions, replicationFactor) : assignment,
-                new TreeMap<>(request.settings())));
+                new TreeMap<>(request.settings()),
+                request.allowance().owner()));
     }
 
     private static Optional<ControllerReply> validateReplicationFactor(
@@ -253,6 +258,10 @@ final class ControllerDecisions {
             return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has "
                     + topic.partitionCount() + " partitions and cannot be reduced to " + partitions));
         }
+        int allowed = request.allowance().remainingFor(request.name(), metadata);
+        if (added > 0 && partitions > allowed) {
+            return new Respond(new ControllerReply.InvalidPartitions(partitions, allowed));
+        }
         int replicationFactor = topic.targetReplicationFactor();
         int fewest = added == 0 ? topic.replicasMin() : Math.min(topic.replicasMin(), replicationFactor);
         Optional<String> minInSyncProblem = TopicSettings.of(settings).validateReplicationFactor(fewest);
@@ -284,7 +293,8 @@ final class ControllerDecisions {
                         ? List.of()
                         : assignment.isEmpty()
                                 ? place(metadata, live, weights.get(), added, replicationFactor)
-                                : assignment));
+                                : assignment,
+                added == 0 ? "" : request.allowance().owner()));
     }
 
     private static ControllerResult deleteTopic(ControllerCommand.DeleteTopic request, ClusterMetadata metadata) {

@@ -11,6 +11,7 @@ import akka.actor.typed.ActorRef;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.liveness.LiveBrokers;
@@ -22,6 +23,7 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.controller.quorum.MetadataCodec;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -156,7 +158,8 @@ class ControllerDecisionsTest {
                         "orders",
                         TOPIC_ID,
                         new TreeMap<>(Map.of("retention.ms", "5")),
-                        List.of(List.of(2), List.of(2)))));
+                        List.of(List.of(2), List.of(2)),
+                        "")));
     }
 
     @Test
@@ -201,7 +204,7 @@ class ControllerDecisionsTest {
         var decided = (ControllerResult.Submit) alter(Map.of("flush.policy", "os"), List.of("retention.ms"), 0);
         assertThat(decided.command())
                 .isEqualTo(new MetadataCommand.AlterTopic(
-                        1, "orders", TOPIC_ID, new TreeMap<>(Map.of("flush.policy", "os")), List.of()));
+                        1, "orders", TOPIC_ID, new TreeMap<>(Map.of("flush.policy", "os")), List.of(), ""));
     }
 
     @Test
@@ -317,11 +320,26 @@ class ControllerDecisionsTest {
     }
 
     @Test
+    void expandedTopicCountsAgainstItsNewOwnersAllowance() {
+        var eve = new PartitionAllowance("User:eve", 10);
+        var expand =
+                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 8, List.of(), eve, false, 1, REPLY_TO);
+        var submit = (ControllerResult.Submit)
+                decisions.decide(expand, withOrders(), live(1, 2, 3), () -> ReplicaWeights.UNIFORM);
+        ClusterMetadata expanded = apply(withOrders(), MetadataCodec.decode(MetadataCodec.encode(submit.command())));
+        var create = new ControllerCommand.CreateTopic("new", 3, 0, List.of(), Map.of(), eve, false, 1, REPLY_TO);
+        assertThat(replyOf(decisions.decide(create, expanded, live(1), () -> ReplicaWeights.UNIFORM)))
+                .isEqualTo(new ControllerReply.InvalidPartitions(3, 2));
+    }
+
+    @Test
     void dryRunRepliesWithoutSubmitting() {
         ClusterMetadata metadata = withOrders();
         Map<String, String> settings = Map.of("retention.ms", "5");
-        var create = new ControllerCommand.CreateTopic("new", 2, 0, List.of(), settings, true, 1, REPLY_TO);
-        var alter = new ControllerCommand.AlterTopic("orders", settings, List.of(), 0, List.of(), true, 1, REPLY_TO);
+        var create = new ControllerCommand.CreateTopic(
+                "new", 2, 0, List.of(), settings, PartitionAllowance.UNLIMITED, true, 1, REPLY_TO);
+        var alter = new ControllerCommand.AlterTopic(
+                "orders", settings, List.of(), 0, List.of(), PartitionAllowance.UNLIMITED, true, 1, REPLY_TO);
 
         assertThat(replyOf(decisions.decide(create, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
                 .isInstanceOfSatisfying(ControllerReply.TopicCreated.class, created -> {

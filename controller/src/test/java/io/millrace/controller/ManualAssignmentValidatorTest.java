@@ -115,7 +115,7 @@ class ManualAssignmentValidatorTest {
         MetadataCommand growth = command(grow(3, assignment));
 
         assertThat(growth)
-                .isEqualTo(new MetadataCommand.AlterTopic(1, "orders", before.id(), new TreeMap<>(), assignment));
+                .isEqualTo(new MetadataCommand.AlterTopic(1, "orders", before.id(), new TreeMap<>(), assignment, ""));
         metadata = apply(metadata, growth);
         assertThat(((ControllerResult.Respond) grow(3, assignment)).reply())
                 .as("a retry after a lost response")

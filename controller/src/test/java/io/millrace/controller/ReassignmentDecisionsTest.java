@@ -108,7 +108,7 @@ class ReassignmentDecisionsTest {
         ClusterMetadata withMinInSync = apply(
                 metadata,
                 new MetadataCommand.AlterTopic(
-                        1, "orders", 6, new TreeMap<>(Map.of("min.insync.replicas", "2")), List.of()));
+                        1, "orders", 6, new TreeMap<>(Map.of("min.insync.replicas", "2")), List.of(), ""));
         assertThat(replyOf(reassign(withMinInSync, true, to("orders", 0, 1, 2))))
                 .isInstanceOf(ControllerReply.ReassignmentsPlanned.class);
         assertThat(problem(reassign(withMinInSync, true, to("orders", 0, 1))))

@@ -36,7 +36,7 @@ public final class Samples {
             int replicationFactor,
             List<List<Integer>> assignment,
             NavigableMap<String, String> settings) {
-        return new MetadataCommand.CreateTopic(epoch, name, TOPIC_UUID, replicationFactor, assignment, settings);
+        return new MetadataCommand.CreateTopic(epoch, name, TOPIC_UUID, replicationFactor, assignment, settings, "");
     }
 
     public static BrokerRegistration broker(int id) {

@@ -157,7 +157,8 @@ final class RecoveryPlanner {
                 replicas,
                 topic.settings(),
                 topic.expansions(),
-                reassignments);
+                reassignments,
+                topic.owner());
     }
 
     private PartitionPlan planPartition(TopicMetadata topic, int partition) {

@@ -77,7 +77,7 @@ class OfflineToolsTest {
             }
         }
         commands.add(new MetadataCommand.CreateTopic(
-                1, "orders", UUID.randomUUID(), 3, List.of(List.of(1, 2, 3)), new TreeMap<>()));
+                1, "orders", UUID.randomUUID(), 3, List.of(List.of(1, 2, 3)), new TreeMap<>(), ""));
         for (int id = 1; id <= 5; id++) {
             try (SegmentedLog log = open(replica(id, SurvivorReport.METADATA), OffsetReader.withoutOffsets())) {
                 for (int i = 0; i < commands.size(); i++) {

@@ -83,7 +83,8 @@ class OrphanedReplicaCleanerTest {
                 List.of(List.of(1), List.of(2), List.of(2)),
                 new TreeMap<>(),
                 new TreeMap<>(),
-                reassignments);
+                reassignments,
+                "");
         return new ClusterMetadata(
                 Optional.of("c"),
                 1,

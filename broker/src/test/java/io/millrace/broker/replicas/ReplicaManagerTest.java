@@ -64,7 +64,8 @@ class ReplicaManagerTest {
                     Optional.empty(),
                     new BrokerRegistration(id, "d" + id, somewhere, somewhere, Optional.empty())));
         }
-        apply(new MetadataCommand.CreateTopic(1, "orders", new UUID(0, 1), 1, List.of(List.of(2)), new TreeMap<>()));
+        apply(new MetadataCommand.CreateTopic(
+                1, "orders", new UUID(0, 1), 1, List.of(List.of(2)), new TreeMap<>(), ""));
         apply(new MetadataCommand.ReassignPartitions(
                 1,
                 List.of(new MetadataCommand.PartitionTarget(

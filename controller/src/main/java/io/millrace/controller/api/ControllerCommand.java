@@ -56,6 +56,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             int replicationFactor,
             List<List<Integer>> assignment,
             Map<String, String> settings,
+            PartitionAllowance allowance,
             boolean dryRun,
             long timeoutMillis,
             ActorRef<ControllerReply> replyTo)
@@ -73,7 +74,16 @@ public sealed interface ControllerCommand extends JacksonSerializable {
                 Map<String, String> settings,
                 long timeoutMillis,
                 ActorRef<ControllerReply> replyTo) {
-            this(name, partitions, replicationFactor, assignment, settings, false, timeoutMillis, replyTo);
+            this(
+                    name,
+                    partitions,
+                    replicationFactor,
+                    assignment,
+                    settings,
+                    PartitionAllowance.UNLIMITED,
+                    false,
+                    timeoutMillis,
+                    replyTo);
         }
     }
 
@@ -96,6 +106,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             List<String> reset,
             int partitions,
             List<List<Integer>> assignment,
+            PartitionAllowance allowance,
             boolean dryRun,
             long timeoutMillis,
             ActorRef<ControllerReply> replyTo)
@@ -114,7 +125,16 @@ public sealed interface ControllerCommand extends JacksonSerializable {
                 List<List<Integer>> assignment,
                 long timeoutMillis,
                 ActorRef<ControllerReply> replyTo) {
-            this(name, settings, reset, partitions, assignment, false, timeoutMillis, replyTo);
+            this(
+                    name,
+                    settings,
+                    reset,
+                    partitions,
+                    assignment,
+                    PartitionAllowance.UNLIMITED,
+                    false,
+                    timeoutMillis,
+                    replyTo);
         }
     }
 

@@ -341,7 +341,10 @@ public record ClusterMetadata(
                 command.uuid(),
                 command.replicationFactor(),
                 command.assignment(),
-                command.settings());
+                command.settings(),
+                new TreeMap<>(),
+                new TreeMap<>(),
+                command.owner());
         return new Applied(with(topic), new MetadataResult.TopicCreated(topic));
     }
 
@@ -350,7 +353,7 @@ public record ClusterMetadata(
         if (topic == null || topic.id() != command.topicId()) {
             return reject(new MetadataResult.UnknownTopic(command.name()));
         }
-        TopicMetadata altered = topic.altered(command.settings(), command.added(), appliedIndex);
+        TopicMetadata altered = topic.altered(command.settings(), command.added(), command.owner(), appliedIndex);
         Optional<String> problem = command.added().isEmpty()
                 ? Optional.empty()
                 : validatePartitionCount(altered.partitionCount())

@@ -48,7 +48,8 @@ public sealed interface MetadataCommand {
             UUID uuid,
             int replicationFactor,
             List<List<Integer>> assignment,
-            NavigableMap<String, String> settings)
+            NavigableMap<String, String> settings,
+            String owner)
             implements MetadataCommand {
         public CreateTopic {
             assignment = assignment.stream().map(List::copyOf).toList();
@@ -62,9 +63,15 @@ public sealed interface MetadataCommand {
      * @param topicId guards against a topic recreated under the same name
      * @param settings the complete new set of overrides
      * @param added the brokers for each appended partition, in order, the preferred leader first
+     * @param owner the new owner, or empty to keep the current one
      */
     record AlterTopic(
-            long epoch, String name, long topicId, NavigableMap<String, String> settings, List<List<Integer>> added)
+            long epoch,
+            String name,
+            long topicId,
+            NavigableMap<String, String> settings,
+            List<List<Integer>> added,
+            String owner)
             implements MetadataCommand {
         public AlterTopic {
             settings = Collections.unmodifiableNavigableMap(new TreeMap<>(settings));

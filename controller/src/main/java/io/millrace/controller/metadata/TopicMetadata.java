@@ -24,6 +24,7 @@ import java.util.stream.IntStream;
  * @param settings the overrides as given; {@link TopicSettings} parses them
  * @param expansions for each expansion, the first added partition and the index of the log entry that added it
  * @param reassignments the latest reassignment of each partition that has ever had one, by partition number
+ * @param owner the principal whose fair share the partitions count for, or empty
  */
 public record TopicMetadata(
         String name,
@@ -33,7 +34,8 @@ public record TopicMetadata(
         List<List<Integer>> partitions,
         NavigableMap<String, String> settings,
         NavigableMap<Integer, Long> expansions,
-        NavigableMap<Integer, Reassignment> reassignments) {
+        NavigableMap<Integer, Reassignment> reassignments,
+        String owner) {
     public TopicMetadata {
         partitions = partitions.stream().map(List::copyOf).toList();
         settings = Collections.unmodifiableNavigableMap(new TreeMap<>(settings));
@@ -49,7 +51,7 @@ public record TopicMetadata(
             int replicationFactor,
             List<List<Integer>> partitions,
             NavigableMap<String, String> settings) {
-        this(name, id, uuid, replicationFactor, partitions, settings, new TreeMap<>(), new TreeMap<>());
+        this(name, id, uuid, replicationFactor, partitions, settings, new TreeMap<>(), new TreeMap<>(), "");
     }
 
     /** Creates the metadata of a new topic without overrides. */
@@ -62,14 +64,24 @@ public record TopicMetadata(
      *
      * @param index the index of the log entry with the change
      */
-    TopicMetadata altered(NavigableMap<String, String> newSettings, List<List<Integer>> added, long index) {
+    TopicMetadata altered(
+            NavigableMap<String, String> newSettings, List<List<Integer>> added, String newOwner, long index) {
         List<List<Integer>> all = new ArrayList<>(partitions);
         all.addAll(added);
         NavigableMap<Integer, Long> newExpansions = new TreeMap<>(expansions);
         if (!added.isEmpty()) {
             newExpansions.put(partitions.size(), index);
         }
-        return new TopicMetadata(name, id, uuid, replicationFactor, all, newSettings, newExpansions, reassignments);
+        return new TopicMetadata(
+                name,
+                id,
+                uuid,
+                replicationFactor,
+                all,
+                newSettings,
+                newExpansions,
+                reassignments,
+                newOwner.isEmpty() ? owner : newOwner);
     }
 
     /** Returns the index of the log entry that created this partition. */
@@ -191,7 +203,7 @@ public record TopicMetadata(
                             index,
                             former(current, known, requested.target())));
         }
-        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after);
+        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after, owner);
     }
 
     /**
@@ -224,7 +236,8 @@ public record TopicMetadata(
                         moved,
                         settings,
                         expansions,
-                        reassignments)
+                        reassignments,
+                        owner)
                 .withReassignment(
                         partition,
                         new Reassignment(done.bootstrapReplicas(), Optional.empty(), done.cause(), done.index()));
@@ -233,6 +246,6 @@ public record TopicMetadata(
     private TopicMetadata withReassignment(int partition, Reassignment reassignment) {
         NavigableMap<Integer, Reassignment> after = new TreeMap<>(reassignments);
         after.put(partition, reassignment);
-        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after);
+        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after, owner);
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.controller.quorum;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationContext;
@@ -14,6 +15,7 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.security.Principal;
 import java.io.IOException;
@@ -62,6 +64,8 @@ public final class MetadataCodec {
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .addModule(new Jdk8Module())
+            .addMixIn(TopicMetadata.class, OptionalOwner.class)
+            .addMixIn(MetadataCommand.class, OptionalOwner.class)
             .addModule(new SimpleModule().addKeyDeserializer(Principal.class, new PrincipalKeyDeserializer()))
             .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
             .enable(
@@ -75,6 +79,19 @@ public final class MetadataCodec {
             .build();
 
     private MetadataCodec() {}
+
+    /** The mix-in that omits a topic's empty owner, which gives the format of 1.0.0. */
+    private interface OptionalOwner {
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        @SuppressWarnings("UnusedMethod")
+        String owner();
+    }
+
+    private static void addAbsentOwner(JsonNode node) {
+        if (node instanceof ObjectNode topic && !topic.has("owner")) {
+            topic.put("owner", "");
+        }
+    }
 
     /** The inverse of {@link Principal#toString}, which Jackson uses to write a map key. */
     private static final class PrincipalKeyDeserializer extends KeyDeserializer {
@@ -122,6 +139,7 @@ public final class MetadataCodec {
         try {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
             ObjectNode state = withoutVersion(tree);
+            state.path("topics").forEach(MetadataCodec::addAbsentOwner);
             state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
             if (state.get("security") instanceof ObjectNode security) {
                 security.putIfAbsent("revoked", JSON.createArrayNode()); // omitted if it is empty
@@ -154,6 +172,9 @@ public final class MetadataCodec {
         Class<? extends MetadataCommand> type = name == null ? null : TYPES.get(name.asText());
         if (type == null) {
             throw new MetadataFormatException("unknown metadata command type " + name);
+        }
+        if (type == MetadataCommand.CreateTopic.class || type == MetadataCommand.AlterTopic.class) {
+            addAbsentOwner(envelope);
         }
         return JSON.treeToValue(envelope, type);
     }

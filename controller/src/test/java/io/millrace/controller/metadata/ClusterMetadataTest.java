@@ -70,7 +70,7 @@ class ClusterMetadataTest {
                         epoch -> Samples.createTopic(epoch, "new", 1, List.of(List.of(1))),
                         MetadataCommand.AlterTopic.class,
                         epoch -> new MetadataCommand.AlterTopic(
-                                epoch, "orders", 5, new TreeMap<>(Map.of("flush.policy", "os")), List.of()),
+                                epoch, "orders", 5, new TreeMap<>(Map.of("flush.policy", "os")), List.of(), ""),
                         MetadataCommand.DeleteTopic.class,
                         epoch -> new MetadataCommand.DeleteTopic(epoch, "orders", 5),
                         MetadataCommand.AllocateProducerIds.class,
@@ -185,18 +185,21 @@ class ClusterMetadataTest {
     }
 
     private static ClusterMetadata alter(ClusterMetadata metadata, List<List<Integer>> added) {
-        return apply(metadata, new MetadataCommand.AlterTopic(1, "orders", 5, new TreeMap<>(), added));
+        return apply(metadata, new MetadataCommand.AlterTopic(1, "orders", 5, new TreeMap<>(), added, ""));
     }
 
     @Test
     void invalidPartitionAdditionIsRejected() {
         List<List<Integer>> tooMany = Collections.nCopies(ClusterMetadata.PARTITIONS_PER_TOPIC_MAX - 1, List.of(1, 2));
         assertThat(clusterWithOrders()
-                        .apply(6, new MetadataCommand.AlterTopic(1, "orders", 5, new TreeMap<>(), tooMany))
+                        .apply(6, new MetadataCommand.AlterTopic(1, "orders", 5, new TreeMap<>(), tooMany, ""))
                         .result())
                 .isInstanceOf(MetadataResult.Invalid.class);
         assertThat(clusterWithOrders()
-                        .apply(6, new MetadataCommand.AlterTopic(1, "orders", 5, new TreeMap<>(), List.of(List.of(1))))
+                        .apply(
+                                6,
+                                new MetadataCommand.AlterTopic(
+                                        1, "orders", 5, new TreeMap<>(), List.of(List.of(1)), ""))
                         .result())
                 .isInstanceOf(MetadataResult.Invalid.class);
     }
@@ -204,7 +207,7 @@ class ClusterMetadataTest {
     @Test
     void alterationDoesNotAffectARecreatedTopic() {
         assertThat(clusterWithOrders()
-                        .apply(6, new MetadataCommand.AlterTopic(1, "orders", 4, new TreeMap<>(), List.of()))
+                        .apply(6, new MetadataCommand.AlterTopic(1, "orders", 4, new TreeMap<>(), List.of(), ""))
                         .result())
                 .isEqualTo(new MetadataResult.UnknownTopic("orders"));
     }

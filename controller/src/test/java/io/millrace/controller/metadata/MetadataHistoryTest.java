@@ -59,7 +59,8 @@ class MetadataHistoryTest {
                             name,
                             topicId(name),
                             new TreeMap<>(Map.of("retention.ms", "" + random.nextInt(3))),
-                            random.nextBoolean() ? List.of() : List.of(List.of(random.nextInt(5))));
+                            random.nextBoolean() ? List.of() : List.of(List.of(random.nextInt(5))),
+                            "");
                 case 24, 25 -> new MetadataCommand.AllocateProducerIds(epoch, brokerId);
                 case 26, 27, 28, 29, 30 ->
                     new MetadataCommand.ReassignPartitions(epoch, targets(random, name, topicId(name)));

@@ -56,8 +56,8 @@ class MetadataCodecTest {
             Samples.createTopic(5, "orders", 2, List.of(List.of(1, 2), List.of(2, 1))),
             Samples.createTopic(5, "logs", 1, List.of(List.of(1)), FLUSHED_BY_OS),
             new MetadataCommand.DeleteTopic(5, "orders", 17),
-            new MetadataCommand.AlterTopic(5, "orders", 17, FLUSHED_BY_OS, List.of(List.of(2, 1))),
-            new MetadataCommand.AlterTopic(5, "orders", 17, new TreeMap<>(), List.of()),
+            new MetadataCommand.AlterTopic(5, "orders", 17, FLUSHED_BY_OS, List.of(List.of(2, 1)), ""),
+            new MetadataCommand.AlterTopic(5, "orders", 17, new TreeMap<>(), List.of(), ""),
             new MetadataCommand.AllocateProducerIds(5, 2),
             new MetadataCommand.ReassignPartitions(
                     5,
@@ -102,7 +102,7 @@ class MetadataCodecTest {
         for (MetadataCommand command : List.of(
                 new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)),
                 Samples.createTopic(1, "orders", 1, List.of(List.of(1), List.of(1))),
-                new MetadataCommand.AlterTopic(1, "orders", 5, FLUSHED_BY_OS, List.of(List.of(1))),
+                new MetadataCommand.AlterTopic(1, "orders", 5, FLUSHED_BY_OS, List.of(List.of(1)), ""),
                 reassign(0, 2),
                 reassign(0, 3),
                 reassign(1, 2),

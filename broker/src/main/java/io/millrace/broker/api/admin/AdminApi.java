@@ -119,6 +119,8 @@ public final class AdminApi {
                                 request.getReplicationFactor() == USE_DEFAULT ? 0 : request.getReplicationFactor(),
                                 assignment(request.getAssignmentList()),
                                 settings.get().topicDefaults().applyTo(request.getSettingsMap()),
+                                PartitionShares.allowance(
+                                        topics, request.getName(), partitionCount(request), access.owner(context)),
                                 dryRun,
                                 timeout))
                 .thenApply(topic ->
@@ -204,6 +206,8 @@ public final class AdminApi {
                                 request.getResetSettingsList(),
                                 request.getPartitions(),
                                 assignment(request.getAssignmentList()),
+                                PartitionShares.allowance(
+                                        topics, request.getName(), request.getPartitions(), access.owner(context)),
                                 dryRun,
                                 timeout))
                 .thenApply(

@@ -6,6 +6,7 @@ import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.scheduler.ScheduledId;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
@@ -87,7 +88,7 @@ public final class SchedulerApi {
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
         return schedulers
-                .store(topic, key, messages, Optional.empty(), timeouts.timeoutMillis(caller))
+                .store(topic, key, messages, Optional.empty(), access.owner(caller), timeouts.timeoutMillis(caller))
                 .thenApply(stored -> {
                     ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
                     long id = stored.firstId();
@@ -116,7 +117,7 @@ public final class SchedulerApi {
         quotas.produce().require(caller.principal(), request.getSerializedSize());
         // The message is looked up, because a check may have decided it if this request is a retry.
         return schedulers
-                .store(topic, key, messages, Optional.of(half), timeouts.timeoutMillis(caller))
+                .store(topic, key, messages, Optional.of(half), access.owner(caller), timeouts.timeoutMillis(caller))
                 .thenCompose(stored -> call(topic, stored.firstId(), SchedulerCommand.Describe::new, caller))
                 .thenApply(entry -> message(topic, entry).build());
     }
@@ -178,7 +179,7 @@ public final class SchedulerApi {
         long waitMillis =
                 Math.min(Integer.toUnsignedLong(request.getMaxWaitMillis()), SchedulerStateMachine.WAIT_MILLIS_MAX);
         return schedulers
-                .awaitChecks(topic, group, waitMillis, timeouts.timeoutMillis(caller, waitMillis))
+                .awaitChecks(topic, group, access.owner(caller), waitMillis, timeouts.timeoutMillis(caller, waitMillis))
                 .thenCompose(ended -> account.isClosed()
                         ? CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0))
                         : schedulers.find(
@@ -239,7 +240,8 @@ public final class SchedulerApi {
         }
         UUID key = ScheduleValidator.requestKey(
                 topic, "import-" + byId.keySet().iterator().next(), messages.get(0));
-        return schedulers.store(topic, key, List.copyOf(byId.values()), half, timeouts.timeoutMillis(caller));
+        return schedulers.store(
+                topic, key, List.copyOf(byId.values()), half, Owner.NONE, timeouts.timeoutMillis(caller));
     }
 
     private TopicMetadata authorized(RequestContext caller, Operation operation, String topic) {

@@ -8,6 +8,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityRejection;
@@ -79,7 +80,15 @@ public final class ControllerClient {
             List<List<Integer>> assignment,
             Map<String, String> settings,
             Duration timeout) {
-        return create(name, partitions, replicationFactor, assignment, settings, false, timeout);
+        return create(
+                name,
+                partitions,
+                replicationFactor,
+                assignment,
+                settings,
+                PartitionAllowance.UNLIMITED,
+                false,
+                timeout);
     }
 
     /** Creates a topic, or in a dry run returns the topic that would be created. */
@@ -89,13 +98,22 @@ public final class ControllerClient {
             int replicationFactor,
             List<List<Integer>> assignment,
             Map<String, String> settings,
+            PartitionAllowance allowance,
             boolean dryRun,
             Duration timeout) {
         return ask(
                         name,
                         timeout,
                         (millis, replyTo) -> new ControllerCommand.CreateTopic(
-                                name, partitions, replicationFactor, assignment, settings, dryRun, millis, replyTo))
+                                name,
+                                partitions,
+                                replicationFactor,
+                                assignment,
+                                settings,
+                                allowance,
+                                dryRun,
+                                millis,
+                                replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.TopicCreated.class, name, reply).topic());
     }
@@ -112,13 +130,14 @@ public final class ControllerClient {
             List<String> reset,
             int partitions,
             List<List<Integer>> assignment,
+            PartitionAllowance allowance,
             boolean dryRun,
             Duration timeout) {
         return ask(
                         name,
                         timeout,
                         (millis, replyTo) -> new ControllerCommand.AlterTopic(
-                                name, settings, reset, partitions, assignment, dryRun, millis, replyTo))
+                                name, settings, reset, partitions, assignment, allowance, dryRun, millis, replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.TopicAltered.class, name, reply).topic());
     }

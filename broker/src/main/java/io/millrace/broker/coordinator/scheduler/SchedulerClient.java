@@ -1,5 +1,8 @@
 package io.millrace.broker.coordinator.scheduler;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.CapacityUsage;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient;
 import io.millrace.broker.coordinator.runtime.CoordinatorClient.CommandKind;
@@ -7,12 +10,14 @@ import io.millrace.broker.coordinator.runtime.CoordinatorJson;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerCommand;
 import io.millrace.broker.coordinator.scheduler.state.SchedulerReply;
+import io.millrace.broker.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -46,7 +51,7 @@ public final class SchedulerClient {
 
     private final PartitionGateway gateway;
     private final PayloadStore payloads;
-    private final Map<Integer, Long> loads = new ConcurrentHashMap<>();
+    private final Map<Integer, SchedulerReply.Load> loads = new ConcurrentHashMap<>();
     private final AtomicLong refreshAtMillis = new AtomicLong(Long.MIN_VALUE);
 
     public SchedulerClient(
@@ -67,6 +72,7 @@ public final class SchedulerClient {
             UUID requestKey,
             List<Submission> messages,
             Optional<IndexEntry.Half> half,
+            Owner caller,
             long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         List<StoredRecord> records = messages.stream().map(Submission::record).toList();
@@ -78,10 +84,20 @@ public final class SchedulerClient {
                 .thenCompose(index -> {
                     int partition = CoordinatorClient.partitionOf(topic.name(), index);
                     refreshLoads(index);
+                    Capacity elsewhere = loadExcept(partition, 0);
                     return payloads.append(partition, topic.id(), records, deadlineMillis)
                             .thenApply(offsets -> new SchedulerCommand.Store(
-                                    topic.id(), requestKey, located(messages, offsets), half, loadExcept(partition)))
-                            .thenCompose(command -> send(index, topic, command, 0, deadlineMillis));
+                                    topic.id(),
+                                    requestKey,
+                                    located(messages, offsets),
+                                    half,
+                                    elsewhere.used(),
+                                    elsewhere.heldBy(caller)))
+                            .thenCompose(command -> send(index, topic, command, caller, 0, deadlineMillis))
+                            .thenApply(stored -> {
+                                addLoad(partition, caller, messages.size());
+                                return stored;
+                            });
                 })
                 .thenApply(SchedulerReply.Stored.class::cast)
                 .whenComplete((stored, thrown) -> release.run());
@@ -92,17 +108,18 @@ public final class SchedulerClient {
             TopicMetadata topic, SchedulerCommand command, long timeoutMillis) {
         return coordinators
                 .topic()
-                .map(index -> send(index, topic, command, 0, gateway.nowMillis() + timeoutMillis)
+                .map(index -> send(index, topic, command, Owner.NONE, 0, gateway.nowMillis() + timeoutMillis)
                         .thenApply(SchedulerReply.Found.class::cast))
                 .orElseGet(() -> CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0)));
     }
 
     /** Completes when the producer group has checks, or when the wait ends. */
-    public CompletionStage<?> awaitChecks(TopicMetadata topic, String group, long waitMillis, long timeoutMillis) {
+    public CompletionStage<?> awaitChecks(
+            TopicMetadata topic, String group, Owner caller, long waitMillis, long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         SchedulerCommand command = new SchedulerCommand.AwaitChecks(topic.id(), group, UUID.randomUUID());
         return ensureTopics(timeoutMillis)
-                .thenCompose(index -> send(index, topic, command, waitMillis, deadlineMillis));
+                .thenCompose(index -> send(index, topic, command, caller, waitMillis, deadlineMillis));
     }
 
     /** Returns the payloads of entries by message id. Omits those that were deleted meanwhile. */
@@ -120,13 +137,19 @@ public final class SchedulerClient {
     }
 
     private CompletionStage<SchedulerReply> send(
-            TopicMetadata index, TopicMetadata topic, SchedulerCommand command, long waitMillis, long deadlineMillis) {
+            TopicMetadata index,
+            TopicMetadata topic,
+            SchedulerCommand command,
+            Owner caller,
+            long waitMillis,
+            long deadlineMillis) {
         boolean writes = command instanceof SchedulerCommand.Store
                 || command instanceof SchedulerCommand.SkipIds
                 || command instanceof SchedulerCommand.Cancel
                 || command instanceof SchedulerCommand.Commit;
         CommandKind kind = writes ? CommandKind.IDEMPOTENT_WRITE : CommandKind.READ;
         return coordinators
+                .as(caller)
                 .send(
                         index,
                         CoordinatorClient.partitionOf(topic.name(), index),
@@ -163,21 +186,44 @@ public final class SchedulerClient {
         if (gateway.nowMillis() >= dueMillis && refreshAtMillis.compareAndSet(dueMillis, nextMillis)) {
             IntStream.range(0, index.partitionCount()).forEach(partition -> coordinators
                     .send(index, partition, new SchedulerCommand.GetLoad(), CommandKind.READ, 0, nextMillis)
-                    .thenAccept(reply -> loads.put(partition, ((SchedulerReply.Load) reply).weight())));
+                    .thenAccept(reply -> loads.put(partition, (SchedulerReply.Load) reply)));
         }
     }
 
-    private long loadExcept(int partition) {
-        return loads.entrySet().stream()
-                .filter(load -> load.getKey() != partition)
-                .mapToLong(Map.Entry::getValue)
-                .sum();
+    /** Returns the recent load of all coordinators, and refreshes it for the next call. */
+    public CapacityUsage usage(ClusterMetadata metadata, long pendingMax) {
+        metadata.topic(TopicName.SCHEDULER).ifPresent(this::refreshLoads);
+        return loadExcept(-1, pendingMax).usage();
+    }
+
+    /** Counts new messages until the next refresh, so that a principal cannot take its share of each coordinator. */
+    private void addLoad(int partition, Owner caller, long messages) {
+        if (!caller.exempt()) {
+            loads.compute(partition, (key, load) -> {
+                Map<String, Long> byAccount = new HashMap<>(load == null ? Map.of() : load.byAccount());
+                byAccount.merge(caller.account(), messages, Long::sum);
+                return new SchedulerReply.Load(messages + (load == null ? 0 : load.weight()), byAccount);
+            });
+        }
+    }
+
+    private Capacity loadExcept(int partition, long pendingMax) {
+        Capacity sum = new Capacity(SchedulerStateMachine.CAPACITY, pendingMax);
+        loads.forEach((other, load) -> {
+            if (other != partition) {
+                long total = sum.used() + load.weight();
+                load.byAccount().forEach((account, weight) -> sum.add(Owner.ofAccount(account), weight));
+                sum.add(Owner.NONE, total - sum.used());
+            }
+        });
+        return sum;
     }
 
     /** Sends {@link SchedulerCommand.SkipIds} to the topic's coordinator. */
     public CompletionStage<?> skipIds(TopicMetadata topic, long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         return ensureTopics(timeoutMillis)
-                .thenCompose(index -> send(index, topic, new SchedulerCommand.SkipIds(), 0, deadlineMillis));
+                .thenCompose(
+                        index -> send(index, topic, new SchedulerCommand.SkipIds(), Owner.NONE, 0, deadlineMillis));
     }
 }

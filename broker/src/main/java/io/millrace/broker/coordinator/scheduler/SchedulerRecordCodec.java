@@ -31,6 +31,7 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
                     .setKeyHigh(it.key().getMostSignificantBits())
                     .setKeyLow(it.key().getLeastSignificantBits())
                     .setFirstId(it.firstId())
+                    .setAccount(it.account())
                     .setAcceptedMillis(it.acceptedMillis());
         } else if (record instanceof SchedulerRecord.Counters it) {
             stored.getCountersBuilder().setLastId(it.lastId()).setLastNumber(it.lastNumber());
@@ -57,7 +58,10 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
             case REQUEST -> {
                 var it = stored.getRequest();
                 yield Optional.of(new SchedulerRecord.Request(
-                        new UUID(it.getKeyHigh(), it.getKeyLow()), it.getFirstId(), it.getAcceptedMillis()));
+                        new UUID(it.getKeyHigh(), it.getKeyLow()),
+                        it.getFirstId(),
+                        it.getAcceptedMillis(),
+                        it.getAccount()));
             }
             case COUNTERS ->
                 Optional.of(new SchedulerRecord.Counters(
@@ -87,7 +91,8 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
                 .setDueMillis(entry.dueMillis())
                 .setNumber(entry.number())
                 .setPayloadOffset(entry.payloadOffset())
-                .setSizeBytes(entry.sizeBytes());
+                .setSizeBytes(entry.sizeBytes())
+                .setAccount(entry.account());
         entry.half().ifPresent(half -> stored.setProducerGroup(half.producerGroup())
                 .setCheckIntervalMillis(half.checkIntervalMillis())
                 .setChecks(half.checks()));
@@ -111,6 +116,7 @@ final class SchedulerRecordCodec implements RecordCodec<SchedulerRecord> {
                 it.getProducerGroup().isEmpty()
                         ? Optional.empty()
                         : Optional.of(new IndexEntry.Half(
-                                it.getProducerGroup(), it.getCheckIntervalMillis(), it.getChecks())));
+                                it.getProducerGroup(), it.getCheckIntervalMillis(), it.getChecks())),
+                it.getAccount().intern());
     }
 }

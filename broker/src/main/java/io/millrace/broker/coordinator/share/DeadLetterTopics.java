@@ -3,6 +3,7 @@ package io.millrace.broker.coordinator.share;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
@@ -34,7 +35,15 @@ public final class DeadLetterTopics {
         return metadata.get()
                 .topic(name)
                 .<CompletionStage<TopicMetadata>>map(CompletableFuture::completedFuture)
-                .orElseGet(() -> controller.create(name, 1, source.replicasMin(), List.of(), SETTINGS, TIMEOUT))
+                .orElseGet(() -> controller.create(
+                        name,
+                        1,
+                        source.replicasMin(),
+                        List.of(),
+                        SETTINGS,
+                        new PartitionAllowance(source.owner(), Long.MAX_VALUE),
+                        false,
+                        TIMEOUT))
                 .thenApply(topic -> {
                     TopicSettings settings = TopicSettings.of(topic.settings());
                     if (settings.isCompacted() || settings.deduplication().isPresent()) {

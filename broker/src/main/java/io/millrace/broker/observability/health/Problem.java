@@ -94,7 +94,7 @@ public enum Problem {
     CAPACITY_LOW(
             Severity.WARNING,
             "At least 80% of a limit, or of one principal's fair share of it, is in use. Delete what is no longer"
-                    + " needed, or stop the client that holds it (see docs/reference/limits.md)."),
+                    + " needed, or stop the client that holds it (see docs/reference/fair-shares.md)."),
     CONNECTION_LIMIT_REACHED(
             Severity.WARNING,
             "The port rejects new connections until others close. Find the clients that hold them (the broker's"

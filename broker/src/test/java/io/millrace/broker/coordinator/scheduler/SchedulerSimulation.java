@@ -122,7 +122,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         submit();
         network.runFor(4_000);
         sent.forEach(SchedulerSimulation::verify);
-        assertThat(coordinator.inspect(new SchedulerCommand.GetLoad())).isEqualTo(new SchedulerReply.Load(0));
+        assertThat(coordinator.inspect(new SchedulerCommand.GetLoad())).isEqualTo(new SchedulerReply.Load(0, Map.of()));
         assertThat(payloads).as("garbage").isEmpty();
     }
 
@@ -158,6 +158,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
                 new UUID(0, token),
                 List.of(new SchedulerCommand.NewMessage(token % 2, relative, millis, appendPayload(token), 50_000)),
                 message.half ? Optional.of(new IndexEntry.Half("g", 200, 0)) : Optional.empty(),
+                0,
                 0);
         call(command, () -> store(token, relative, millis), reply -> {
             message.id = ((SchedulerReply.Stored) reply).firstId();

@@ -2,6 +2,7 @@ package io.millrace.broker.coordinator.scheduler;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
@@ -48,6 +49,19 @@ class SchedulerStateMachineTest implements SchedulerClock {
     void unknownIdIsReportedOnlyAfterACommit() {
         assertThat(machine.handle(new SchedulerCommand.Cancel(TOPIC, 1), now).records())
                 .containsExactly(new SchedulerRecord.Counters(0, 0));
+    }
+
+    @Test
+    void busyPrincipalDoesNotDisplaceTheRequestIdsOfAnother() {
+        Owner bob = new Owner("User:bob", false);
+        SchedulerCommand request = request(0, 100, Optional.empty(), 0);
+        SchedulerReply first = machine.handle(request, bob, now).reply();
+        for (int i = 0; i < 5; i++) {
+            machine.handle(request(0, 100, Optional.empty(), 0), new Owner("User:eve", false), now);
+        }
+        assertThat(machine.handle(request, bob, now).reply()).isEqualTo(first);
+        assertThat(handle(new SchedulerCommand.GetLoad()))
+                .isEqualTo(new SchedulerReply.Load(6, Map.of("User:bob", 1L, "User:eve", 5L)));
     }
 
     @Test
@@ -143,7 +157,7 @@ class SchedulerStateMachineTest implements SchedulerClock {
                 .contains(new SchedulerEffect.ReportDeleted(TOPIC, 2));
         handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(), Set.of()));
         assertThat(store(0, 0)).isInstanceOf(SchedulerReply.Rejected.class);
-        assertThat(handle(new SchedulerCommand.GetLoad())).isEqualTo(new SchedulerReply.Load(0));
+        assertThat(handle(new SchedulerCommand.GetLoad())).isEqualTo(new SchedulerReply.Load(0, Map.of()));
     }
 
     @Test
@@ -180,7 +194,7 @@ class SchedulerStateMachineTest implements SchedulerClock {
 
     private SchedulerCommand request(int partition, long delayMillis, Optional<IndexEntry.Half> half, long elsewhere) {
         var message = new SchedulerCommand.NewMessage(partition, true, delayMillis, offset++, 100);
-        return new SchedulerCommand.Store(TOPIC, new UUID(0, offset), List.of(message), half, elsewhere);
+        return new SchedulerCommand.Store(TOPIC, new UUID(0, offset), List.of(message), half, elsewhere, 0);
     }
 
     private SchedulerReply store(int partition, long delayMillis) {

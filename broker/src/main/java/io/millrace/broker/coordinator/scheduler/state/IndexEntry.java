@@ -10,6 +10,7 @@ import java.util.Optional;
  * @param dueMillis the cluster time of the next step: the delivery, a check or a dead letter
  * @param number the number of the write that contains the message, or 0; for a finished message, its rank by age
  * @param half present for a half message
+ * @param account the principal whose fair share is charged, or empty; interned, because many entries have the same
  */
 public record IndexEntry(
         long topicId,
@@ -20,7 +21,8 @@ public record IndexEntry(
         long number,
         long payloadOffset,
         int sizeBytes,
-        Optional<Half> half) {
+        Optional<Half> half,
+        String account) {
     static final Comparator<IndexEntry> BY_ID =
             (a, b) -> a.topicId != b.topicId ? Long.compare(a.topicId, b.topicId) : Long.compare(a.id, b.id);
     static final Comparator<IndexEntry> BY_TIME =
@@ -31,7 +33,7 @@ public record IndexEntry(
 
     /** Returns a search key for {@link #BY_ID}. */
     static IndexEntry probe(long topicId, long id) {
-        return new IndexEntry(topicId, id, 0, MessageStatus.PENDING, 0, 0, 0, 0, Optional.empty());
+        return new IndexEntry(topicId, id, 0, MessageStatus.PENDING, 0, 0, 0, 0, Optional.empty(), "");
     }
 
     /** Returns how many times a message counts towards the limit. A half message needs more memory. */
@@ -44,15 +46,16 @@ public record IndexEntry(
     }
 
     IndexEntry numbered(MessageStatus next, long newNumber) {
-        return new IndexEntry(topicId, id, partition, next, dueMillis, newNumber, payloadOffset, sizeBytes, half);
+        return new IndexEntry(
+                topicId, id, partition, next, dueMillis, newNumber, payloadOffset, sizeBytes, half, account);
     }
 
     IndexEntry queued(MessageStatus next, long atMillis) {
-        return new IndexEntry(topicId, id, partition, next, atMillis, 0, payloadOffset, sizeBytes, half);
+        return new IndexEntry(topicId, id, partition, next, atMillis, 0, payloadOffset, sizeBytes, half, account);
     }
 
     IndexEntry movedTo(long offset) {
-        return new IndexEntry(topicId, id, partition, status, dueMillis, number, offset, sizeBytes, half);
+        return new IndexEntry(topicId, id, partition, status, dueMillis, number, offset, sizeBytes, half, account);
     }
 
     IndexEntry checkedAt(long clusterMillis) {
@@ -60,6 +63,6 @@ public record IndexEntry(
         Half after = new Half(before.producerGroup, before.checkIntervalMillis, before.checks + 1);
         long nextMillis = clusterMillis + before.checkIntervalMillis;
         return new IndexEntry(
-                topicId, id, partition, status, nextMillis, 0, payloadOffset, sizeBytes, Optional.of(after));
+                topicId, id, partition, status, nextMillis, 0, payloadOffset, sizeBytes, Optional.of(after), account);
     }
 }

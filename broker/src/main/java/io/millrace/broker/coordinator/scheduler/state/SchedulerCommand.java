@@ -26,13 +26,15 @@ public sealed interface SchedulerCommand {
      * Adds messages whose payloads are committed.
      *
      * @param loadElsewhere the recent {@link SchedulerReply.Load} of all other coordinators together
+     * @param ownElsewhere the caller's part of it
      */
     record Store(
             long topicId,
             UUID requestKey,
             List<NewMessage> messages,
             Optional<IndexEntry.Half> half,
-            long loadElsewhere)
+            long loadElsewhere,
+            long ownElsewhere)
             implements SchedulerCommand {}
 
     record Cancel(long topicId, long id) implements SchedulerCommand {}

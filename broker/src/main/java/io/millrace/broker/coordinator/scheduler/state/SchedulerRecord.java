@@ -8,7 +8,7 @@ public sealed interface SchedulerRecord {
     record Entries(List<IndexEntry> entries) implements SchedulerRecord {}
 
     /** An accepted request, which is remembered to recognize its retries. Its messages have consecutive ids. */
-    record Request(UUID key, long firstId, long acceptedMillis) implements SchedulerRecord {}
+    record Request(UUID key, long firstId, long acceptedMillis, String account) implements SchedulerRecord {}
 
     /** The highest {@link IndexEntry#id} and {@link IndexEntry#number} so far. */
     record Counters(long lastId, long lastNumber) implements SchedulerRecord {}

@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.scheduler.state;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
@@ -28,6 +30,9 @@ public final class SchedulerStateMachine
     public static final long DELAY_MILLIS_MAX = 366L * 24 * 60 * 60 * 1_000;
     public static final long WAIT_MILLIS_MAX = 10_000;
     public static final int CHECKS_MAX = 5;
+    public static final String CAPACITY = "scheduled_messages";
+
+    private static final int REPORTED_ACCOUNTS_MAX = 100;
 
     /** No further work starts in a decision that has changed this many entries. */
     private static final int CHANGES_MAX = 2_000;
@@ -55,9 +60,9 @@ public final class SchedulerStateMachine
     private final DeliveryQueues deliveries = new DeliveryQueues();
     private final CheckQueue checks = new CheckQueue();
     private final PayloadSpace payloads;
+    private final Capacity weight;
     private final SortedMap<Long, Long> countsByTopic = new TreeMap<>();
     private LongPredicate isDeleted = topicId -> false;
-    private long weight;
     private boolean copying;
     private long truncatedOffset;
     private long cleanAtMillis;
@@ -73,6 +78,7 @@ public final class SchedulerStateMachine
         this.table = table;
         this.limits = limits;
         this.clock = clock;
+        this.weight = new Capacity(CAPACITY, limits.pendingMax());
         this.payloads = new PayloadSpace(table.payloads());
         this.cleanAtMillis = nowMillis;
         this.deadlineMillis = nowMillis;
@@ -86,16 +92,21 @@ public final class SchedulerStateMachine
 
     @Override
     public Decision<SchedulerRecord, SchedulerReply> handle(SchedulerCommand command, long nowMillis) {
+        return handle(command, Owner.NONE, nowMillis);
+    }
+
+    @Override
+    public Decision<SchedulerRecord, SchedulerReply> handle(SchedulerCommand command, Owner caller, long nowMillis) {
         if (command instanceof SchedulerCommand.AwaitChecks it) {
             return awaitChecks(it, nowMillis);
         }
-        SchedulerReply reply = decide(command);
+        SchedulerReply reply = decide(command, caller);
         return new Decision<>(expire(nowMillis), reply, Optional.empty());
     }
 
-    private SchedulerReply decide(SchedulerCommand command) {
+    private SchedulerReply decide(SchedulerCommand command, Owner caller) {
         if (command instanceof SchedulerCommand.Store it) {
-            return store(it);
+            return store(it, caller);
         } else if (command instanceof SchedulerCommand.SkipIds) {
             return skipIds();
         } else if (command instanceof SchedulerCommand.Cancel it) {
@@ -109,7 +120,7 @@ public final class SchedulerStateMachine
         } else if (command instanceof SchedulerCommand.TakeChecks it) {
             return new SchedulerReply.Found(checks.take(new CheckQueue.Producers(it.topicId(), it.producerGroup())), 0);
         } else if (command instanceof SchedulerCommand.GetLoad) {
-            return new SchedulerReply.Load(weight);
+            return new SchedulerReply.Load(weight.used(), weight.largest(REPORTED_ACCOUNTS_MAX));
         } else if (command instanceof SchedulerCommand.Written it) {
             onWritten(it);
         } else if (command instanceof SchedulerCommand.WriteFailed it) {
@@ -122,17 +133,18 @@ public final class SchedulerStateMachine
 
     // Requests.
 
-    private SchedulerReply store(SchedulerCommand.Store command) {
+    private SchedulerReply store(SchedulerCommand.Store command, Owner caller) {
         long acceptedMillis = clock.upperMillis();
         Optional<SchedulerReply> notStored = table.request(command.requestKey())
                 .<SchedulerReply>map(first -> new SchedulerReply.Stored(first.firstId(), first.acceptedMillis()))
-                .or(() -> validate(command, acceptedMillis).map(SchedulerReply.Rejected::new));
+                .or(() -> validate(command, caller, acceptedMillis).map(SchedulerReply.Rejected::new));
         if (notStored.isPresent()) {
             command.messages().forEach(message -> payloads.discard(message.payloadOffset(), message.sizeBytes()));
             return notStored.get();
         }
         long firstId = table.nextId();
-        append(new SchedulerRecord.Request(command.requestKey(), firstId, acceptedMillis));
+        String account = caller.account().intern();
+        append(new SchedulerRecord.Request(command.requestKey(), firstId, acceptedMillis, account));
         for (SchedulerCommand.NewMessage message : command.messages()) {
             add(new IndexEntry(
                     command.topicId(),
@@ -143,7 +155,8 @@ public final class SchedulerStateMachine
                     0,
                     message.payloadOffset(),
                     message.sizeBytes(),
-                    command.half()));
+                    command.half(),
+                    account));
         }
         if (table.nextId() == firstId) {
             append(new SchedulerRecord.Counters(firstId, 0)); // all ids were restored, but the request needs its own
@@ -168,14 +181,19 @@ public final class SchedulerStateMachine
                         .anyMatch(entry -> !entry.status().isFinished());
     }
 
-    private Optional<ApiError> validate(SchedulerCommand.Store command, long acceptedMillis) {
+    private Optional<ApiError> validate(SchedulerCommand.Store command, Owner caller, long acceptedMillis) {
         long added = (long) command.messages().size() * IndexEntry.weight(command.half());
+        Capacity cluster = new Capacity(CAPACITY, limits.pendingMax());
+        cluster.add(caller, weight.heldBy(caller) + command.ownElsewhere());
+        cluster.add(Owner.NONE, weight.used() + command.loadElsewhere() - cluster.used());
+        Optional<ApiError> full =
+                cluster.check(caller, added, new ApiError.TooManyScheduledMessages(limits.pendingMax()));
         if (acceptedMillis == 0) {
             return Optional.of(NO_TIME);
         } else if (isDeleted.test(command.topicId())) {
             return Optional.of(new ApiError.CoordinatorUnavailable("the topic was deleted during the request"));
-        } else if (command.loadElsewhere() + weight + added > limits.pendingMax()) {
-            return Optional.of(new ApiError.TooManyScheduledMessages(limits.pendingMax()));
+        } else if (full.isPresent()) {
+            return full;
         }
         for (SchedulerCommand.NewMessage message : command.messages()) {
             long millisMax = DELAY_MILLIS_MAX + (message.relative() ? 0 : acceptedMillis);
@@ -416,7 +434,7 @@ public final class SchedulerStateMachine
             deliveries.add(entry);
         }
         payloads.add(entry);
-        weight += IndexEntry.weight(entry.half());
+        weight.add(Owner.ofAccount(entry.account()), IndexEntry.weight(entry.half()));
         countsByTopic.merge(entry.topicId(), 1L, Long::sum);
     }
 
@@ -427,7 +445,7 @@ public final class SchedulerStateMachine
             deliveries.remove(entry);
         }
         payloads.remove(entry);
-        weight -= IndexEntry.weight(entry.half());
+        weight.add(Owner.ofAccount(entry.account()), -IndexEntry.weight(entry.half()));
         countsByTopic.merge(entry.topicId(), -1L, Long::sum);
         countsByTopic.remove(entry.topicId(), 0L);
     }

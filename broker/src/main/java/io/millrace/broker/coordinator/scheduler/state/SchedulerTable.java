@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.scheduler.state;
 
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -9,6 +10,7 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -16,6 +18,7 @@ import java.util.UUID;
 /** The durable state of one scheduler. It remembers a limited history of messages and requests. Not thread-safe. */
 public final class SchedulerTable {
     private static final int IDS_PER_KEY = 256;
+    private static final long RETRY_WINDOW_MILLIS = 3_600_000;
     private static final HexFormat HEX = HexFormat.of();
 
     // The checkpoint keys, in order: the counters, blocks of messages by topic and id, and requests by their first id.
@@ -29,6 +32,7 @@ public final class SchedulerTable {
             new TreeSet<>(Comparator.comparingLong(IndexEntry::number).thenComparingLong(IndexEntry::id));
     private final NavigableMap<Long, SchedulerRecord.Request> requests = new TreeMap<>();
     private final Map<UUID, SchedulerRecord.Request> requestsByKey = new HashMap<>();
+    private final Map<String, NavigableSet<Long>> requestsByAccount = new TreeMap<>();
     private SchedulerRecord.PayloadRange payloads = new SchedulerRecord.PayloadRange(0, 0, 0);
     private long lastId;
     private long lastNumber;
@@ -42,11 +46,16 @@ public final class SchedulerTable {
         if (record instanceof SchedulerRecord.Entries it) {
             it.entries().forEach(this::put);
         } else if (record instanceof SchedulerRecord.Request it) {
-            requests.put(it.firstId(), it);
+            // A checkpoint repeats known requests.
+            if (requests.putIfAbsent(it.firstId(), it) != null) {
+                return;
+            }
             requestsByKey.put(it.key(), it);
+            requestsByAccount
+                    .computeIfAbsent(it.account(), account -> new TreeSet<>())
+                    .add(it.firstId());
             if (requests.size() > historyMax) {
-                SchedulerRecord.Request oldest = requests.pollFirstEntry().getValue();
-                requestsByKey.remove(oldest.key(), oldest);
+                forgetRequest(it.acceptedMillis());
             }
         } else if (record instanceof SchedulerRecord.Counters it) {
             lastId = Math.max(lastId, it.lastId());
@@ -57,6 +66,18 @@ public final class SchedulerTable {
             after(((SchedulerRecord.TopicDeleted) record).topicId(), 0)
                     .removeIf(entry -> !entry.status().isFinished());
         }
+    }
+
+    /** Forgets the oldest request. If that may still be retried, the principal with the most loses its oldest one. */
+    private void forgetRequest(long clusterMillis) {
+        long id = clusterMillis - requests.firstEntry().getValue().acceptedMillis() > RETRY_WINDOW_MILLIS
+                ? requests.firstKey()
+                : Collections.max(requestsByAccount.values(), Comparator.comparingInt(Set::size))
+                        .first();
+        SchedulerRecord.Request request = Objects.requireNonNull(requests.remove(id));
+        requestsByKey.remove(request.key(), request);
+        Objects.requireNonNull(requestsByAccount.get(request.account())).remove(id);
+        requestsByAccount.remove(request.account(), Set.of());
     }
 
     void put(IndexEntry entry) {
