@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.runtime;
 
+import io.millrace.partition.dispatch.Tenant;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
@@ -71,6 +72,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private enum Timer implements ReplicaMessage {
         LOAD,
+NEXT_COMMAND,
         REPORT_STALLED,
         EXPIRE
     }
@@ -110,6 +112,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     private final ActorRef<MetadataView.State> metadataUpdates;
     private final WritePipeline writes;
     private final Capacity waits;
+private final CommandQueue commands;
     private final Map<Object, Deferred<P>> deferred = new HashMap<>();
     private final List<Runnable> capacityRemovals = new ArrayList<>();
 
@@ -161,7 +164,8 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         this.replies = context.messageAdapter(PartitionReply.class, PartitionResponse::new);
         this.metadataUpdates = context.messageAdapter(MetadataView.State.class, MetadataChanged::new);
         this.writes = new WritePipeline(this::write, settings.limits().writesInFlightMax());
-        this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
+        this.commands = new CommandQueue(this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
+this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
         this.metadata = settings.view().state();
         settings.view().subscribe(metadataUpdates);
         load();
@@ -177,7 +181,8 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
                 .onMessage(WaitExpired.class, message -> guarded(() -> endWait(message.waitKey())))
                 .onMessage(EffectEnded.class, message -> guarded(message.handler()))
                 .onMessageEquals(Timer.REPORT_STALLED, () -> guarded(this::reportStalled))
-                .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
+                .onMessageEquals(Timer.NEXT_COMMAND, () -> guarded(commands::runNext))
+.onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
                 .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
                 .onSignal(PostStop.class, stopped -> onStop())
                 .build();
@@ -306,6 +311,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private Behavior<ReplicaMessage> onStop() {
         stopServing();
+commands.runAll(); // each gets NotLeader
         settings.view().unsubscribe(metadataUpdates);
         writes.abandon();
         rejectDeferred();
@@ -342,22 +348,32 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private void onCoordinate(Coordinate request) {
         Caller caller = new Caller(request.requestId(), request.replyTo());
-        Serving<C, R, P> current = serving;
-        long limitBytes = settings.limits().queueBytesMax();
-        if (current == null) {
-            caller.respondNotLeader();
-            return;
-        } else if (writes.pendingBytes() >= limitBytes) {
-            caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
-            return;
-        }
         CoordinatorJson.Call<C> call;
-        try {
-            call = type.messages().decodeCall(request.request());
-        } catch (IllegalArgumentException e) {
-            onRuntimeCommand(current, caller, request.request(), e);
-            return;
-        }
+try {
+    call = type.messages().decodeCall(request.request());
+} catch (IllegalArgumentException e) {
+    ifAccepted(caller, current -> onRuntimeCommand(current, caller, request.request(), e));
+    return;
+}
+long waitUntilMillis = nowMillis() + request.maxWaitMillis();
+Runnable handler = () -> ifAccepted(caller, current -> handle(current, caller, call, waitUntilMillis));
+if (!commands.offer(new Tenant(call.caller().principal()), request.request().sizeBytes(), handler)) {
+    caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
+}
+}
+
+private void ifAccepted(Caller caller, Consumer<Serving<C, R, P>> handler) {
+long limitBytes = settings.limits().queueBytesMax();
+if (serving == null) {
+    caller.respondNotLeader();
+} else if (writes.pendingBytes() >= limitBytes) {
+    caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
+} else {
+    handler.accept(serving);
+}
+}
+
+private void handle(Serving<C, R, P> current, Caller caller, CoordinatorJson.Call<C> call, long waitUntilMillis) {
         try {
             Decision<R, P> decision = current.machine().handle(call.command(), call.caller(), nowMillis());
             apply(current, decision.change());
@@ -366,8 +382,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
                         caller,
                         call.caller(),
                         decision.reply(),
-                        decision.deferral().get(),
-                        request.maxWaitMillis());
+                        decision.deferral().get(), waitUntilMillis - nowMillis());
             } else {
                 respond(caller, decision.reply());
             }

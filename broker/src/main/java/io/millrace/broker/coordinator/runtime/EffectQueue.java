@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.runtime;
 
-import java.util.ArrayDeque;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.dispatch.FairQueue;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -13,7 +14,8 @@ import java.util.function.Consumer;
  * thread-safe.
  */
 final class EffectQueue {
-    static final int IN_FLIGHT_MAX = 1_024;
+    // The limits of one tenant. All tenants together have twice as many.
+static final int IN_FLIGHT_MAX = 1_024;
     static final int MESSAGE_RETRIES_MAX = 16;
     private static final long BACKOFF_MILLIS_MIN = 100;
     private static final long BACKOFF_MILLIS_MAX = 5_000;
@@ -26,43 +28,44 @@ final class EffectQueue {
         }
     }
 
-    record Attempt(Effect effect, Lane lane) {}
+record Attempt(FairQueue.Started<Effect> slot, FairQueue<Effect> lane) {
+Effect effect() {
+return slot.task();
+}
 
-    static final class Lane {
-        private final ArrayDeque<Effect> ready = new ArrayDeque<>();
-        private int freeSlots;
+private void finish() {
+lane.finish(slot, 1); // equal charges serve the tenants in turn
+}
+}
 
-        private Lane(int slots) {
-            freeSlots = slots;
-        }
-    }
 
-    private final Lane firstAttempts = new Lane(IN_FLIGHT_MAX);
-    private final Lane retries = new Lane(IN_FLIGHT_MAX);
-    private final Lane messageRetries = new Lane(MESSAGE_RETRIES_MAX);
-    private final List<Lane> lanes = List.of(firstAttempts, retries, messageRetries);
+    private final FairQueue<Effect> firstAttempts = new FairQueue<>(2 * IN_FLIGHT_MAX);
+    private final FairQueue<Effect> retries = new FairQueue<>(2 * IN_FLIGHT_MAX);
+    private final FairQueue<Effect> messageRetries = new FairQueue<>(2 * MESSAGE_RETRIES_MAX);
+    private final List<FairQueue<Effect>> lanes = List.of(firstAttempts, retries, messageRetries);
     private final Map<Object, Failure> failures = new LinkedHashMap<>();
 
     void add(Effect effect) {
+Tenant tenant = new Tenant(effect.tenant());
         if (failures.isEmpty() || !failures.containsKey(effect.retryKey())) {
-            firstAttempts.ready.add(effect);
+            firstAttempts.add(tenant, effect);
         } else {
-            (effect.writesMessages() ? messageRetries : retries).ready.add(effect);
+            (effect.writesMessages() ? messageRetries : retries).add(tenant, effect);
         }
     }
 
-    /** Starts as many attempts as the limits allow. */
+    /** Starts as many attempts as the limits allow, each as its tenant. */
     void start(Consumer<Attempt> perform) {
-        for (Lane lane : lanes) {
-            while (lane.freeSlots > 0 && !lane.ready.isEmpty()) {
-                lane.freeSlots--;
-                perform.accept(new Attempt(lane.ready.removeFirst(), lane));
-            }
+        for (FairQueue<Effect> lane : lanes) {
+for (var slot = lane.start(); slot != null; slot = lane.start()) {
+Attempt attempt = new Attempt(slot, lane);
+slot.tenant().run(() -> perform.accept(attempt));
+}
         }
     }
 
     void onSucceeded(Attempt attempt) {
-        attempt.lane().freeSlots++;
+        attempt.finish();
         // A quota may only have postponed a write, so its failure is kept until its records are finished.
         if (!failures.isEmpty() && !attempt.effect().writesMessages()) {
             failures.remove(attempt.effect().retryKey());
@@ -70,7 +73,7 @@ final class EffectQueue {
     }
 
     Failure onFailed(Attempt attempt, String error, long nowMillis) {
-        attempt.lane().freeSlots++;
+        attempt.finish();
         Effect effect = attempt.effect();
         Failure before = failures.get(effect.retryKey());
         Failure failure = new Failure(effect, error, before == null ? nowMillis : before.sinceMillis(), before == null);

@@ -78,7 +78,7 @@ public final class SchedulerClient {
         List<StoredRecord> records = messages.stream().map(Submission::record).toList();
         // The records stay in memory until the coordinator has responded.
         Runnable release =
-                gateway.hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
+                gateway.as(caller).hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
         return CompletableFuture.completedFuture(timeoutMillis)
                 .thenCompose(this::ensureTopics)
                 .thenCompose(index -> {

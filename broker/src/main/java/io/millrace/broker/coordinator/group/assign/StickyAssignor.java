@@ -25,7 +25,13 @@ import java.util.stream.Stream;
  * becomes rack-local by that and no other partition loses its locality.
  */
 final class StickyAssignor implements Assignor {
-    private final String name;
+    /**
+ * Bounds the search for better assignments, which uneven subscriptions make cubic. It suffices to move 10,000
+ * partitions among 1,000 equal members. Beyond it the result is valid, and the next rebalance improves it.
+ */
+private static final long VISITS_MAX = 20_000_000;
+
+private final String name;
     private final boolean rackAware;
 
     StickyAssignor(String name, boolean rackAware) {
@@ -43,6 +49,7 @@ final class StickyAssignor implements Assignor {
         Computation computation = new Computation(spec);
         computation.keepCurrent();
         computation.assignUnowned();
+computation.visits = 0;
         // This terminates: each step reduces the sum of the squared partition counts, or keeps it and makes one more
         // partition rack-local.
         do {
@@ -77,7 +84,10 @@ final class StickyAssignor implements Assignor {
         /** The partitions that were first assigned in this run. Moving them again costs nothing. */
         final Set<PartitionKey> fresh = new HashSet<>();
 
-        Computation(AssignmentSpec spec) {
+        /** The number of members and partitions that were considered for a move. */
+long visits;
+
+Computation(AssignmentSpec spec) {
             this.spec = spec;
             this.subscribers = spec.subscribers();
             this.assignment = new AssignmentBuilder(spec);
@@ -142,7 +152,8 @@ final class StickyAssignor implements Assignor {
 
         /** Returns one partition of each class, in no particular order. */
         private Stream<PartitionKey> firstOfEachClass(AssignmentSpec.Member member) {
-            return classesOf(member).values().stream().map(NavigableSet::first);
+            visits += classesOf(member).size();
+return classesOf(member).values().stream().map(NavigableSet::first);
         }
 
         void balance() {
@@ -153,6 +164,9 @@ final class StickyAssignor implements Assignor {
             List<AssignmentSpec.Member> mostFirst = new ArrayList<>(spec.members());
             mostFirst.sort(Comparator.comparingInt(assignment::count).reversed());
             for (AssignmentSpec.Member source : mostFirst) {
+if (visits > VISITS_MAX) {
+return false;
+}
                 if (assignment.count(source) - assignment.count(mostFirst.get(mostFirst.size() - 1)) < 2) {
                     return false; // No remaining member has two partitions more than another.
                 }
@@ -189,7 +203,7 @@ final class StickyAssignor implements Assignor {
 
         private boolean improveLocality(PartitionKey remote) {
             Optional<AssignmentSpec.Member> found = assignment.ownerOf(remote);
-            if (found.isEmpty() || spec.isRackLocal(remote, found.get())) {
+            if (found.isEmpty() || visits > VISITS_MAX || spec.isRackLocal(remote, found.get())) {
                 return false;
             }
             AssignmentSpec.Member owner = found.get();
@@ -215,7 +229,8 @@ final class StickyAssignor implements Assignor {
         }
 
         private Optional<AssignmentSpec.Member> leastLoaded(PartitionKey partition) {
-            return subscribersOf(partition).stream()
+            visits += subscribersOf(partition).size();
+return subscribersOf(partition).stream()
                     .min(Comparator.<AssignmentSpec.Member>comparingInt(assignment::count)
                             .thenComparing(member -> rackAware && !spec.isRackLocal(partition, member)));
         }

@@ -33,6 +33,12 @@ public sealed interface ShareEffect extends Effect {
             RunAs runAs,
             boolean unattended)
             implements ShareEffect {
+@Override
+public String tenant() {
+return runAs.owner().principalOr(group);
+}
+
+
         @Override
         public int recordCount() {
             return redrivenTopicId == 0 ? 0 : 1;
@@ -57,6 +63,12 @@ public sealed interface ShareEffect extends Effect {
             RunAs runAs,
             long sizeBytes)
             implements ShareEffect {
+@Override
+public String tenant() {
+return runAs.owner().principalOr(group);
+}
+
+
         @Override
         public String toString() {
             return "writing " + messages.size() + " dead letters of group " + group;

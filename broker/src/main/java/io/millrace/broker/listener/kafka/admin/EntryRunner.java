@@ -110,7 +110,7 @@ final class EntryRunner {
 
     private RequestContext context() {
         long remainingMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime());
-        if (remainingMillis <= 0) {
+        if (remainingMillis <= 0 || request.isAbandoned()) {
             throw new EntryError.Refusal(
                     Errors.REQUEST_TIMED_OUT,
                     "The request timed out before this entry was started. Send fewer entries or a longer timeout.");

@@ -61,8 +61,7 @@ final class GroupAdminHandlers {
     CompletionStage<FindCoordinatorResponseData> findCoordinator(
             FindCoordinatorRequestData data, KafkaRequest request) {
         if (request.version() >= FIND_BATCH_VERSION) {
-            return each(
-                            request.context(),
+            return each(request,
                             data.coordinatorKeys().stream().distinct(),
                             (key, caller) -> find(data.keyType(), key, caller, request))
                     .thenApply(new FindCoordinatorResponseData()::setCoordinators);
@@ -97,8 +96,7 @@ final class GroupAdminHandlers {
     }
 
     CompletionStage<DescribeGroupsResponseData> describe(DescribeGroupsRequestData data, KafkaRequest request) {
-        return each(
-                        request.context(),
+        return each(request,
                         data.groups().stream().distinct(),
                         (group, caller) -> call(
                                 request,
@@ -246,7 +244,7 @@ final class GroupAdminHandlers {
     }
 
     CompletionStage<DeleteGroupsResponseData> delete(DeleteGroupsRequestData data, KafkaRequest request) {
-        return each(request.context(), data.groupsNames().stream().distinct(), (group, caller) -> {
+        return each(request, data.groupsNames().stream().distinct(), (group, caller) -> {
                     DeletableGroupResult result = new DeletableGroupResult().setGroupId(group);
                     return call(
                             request,

@@ -36,10 +36,11 @@ public final class KafkaCalls {
 
     /**
      * Makes a call for each key, at most {@link #IN_FLIGHT_MAX} at a time, and returns the results in the same order.
-     * The calls that have to wait share one deadline.
+     * The calls that have to wait share one deadline, and do not start after a disconnect.
      */
     public static <K, R> CompletionStage<List<R>> each(
-            RequestContext caller, Stream<K> keys, BiFunction<K, RequestContext, CompletionStage<R>> call) {
+            KafkaRequest request, Stream<K> keys, BiFunction<K, RequestContext, CompletionStage<R>> call) {
+RequestContext caller = request.context();
         long deadlineNanos = System.nanoTime() + WAITING_TIMEOUT.toNanos();
         List<K> all = keys.toList();
         List<CompletableFuture<R>> calls = new ArrayList<>();
@@ -47,6 +48,9 @@ public final class KafkaCalls {
         for (int from = 0; from < all.size(); from += IN_FLIGHT_MAX) {
             List<K> part = all.subList(from, Math.min(all.size(), from + IN_FLIGHT_MAX));
             done = done.thenCompose(previous -> {
+if (request.isAbandoned()) {
+throw new ApiError.RequestTimedOut().asException();
+}
                 long remainingMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime());
                 RequestContext context =
                         calls.isEmpty() ? caller : caller.withTimeoutMillis(Math.max(1, remainingMillis));

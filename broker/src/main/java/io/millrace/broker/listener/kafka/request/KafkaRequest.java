@@ -83,7 +83,12 @@ public final class KafkaRequest {
         return resources.responseMemory();
     }
 
-    public ConnectionState connectionState() {
+    /** Returns whether the connection has closed, so that further work on this request is useless. */
+public boolean isAbandoned() {
+return responseMemory().isClosed();
+}
+
+public ConnectionState connectionState() {
         return resources.state();
     }
 

@@ -59,7 +59,7 @@ final class TransactionAdminHandlers {
                         topic.partitionIndexes().stream().map(index -> new NamedPartition(topic.name(), index)))
                 .distinct()
                 .toList();
-        return each(request.context(), partitions.stream(), (key, caller) -> producers(key, caller, request))
+        return each(request, partitions.stream(), (key, caller) -> producers(key, caller, request))
                 .thenApply(results -> {
                     Map<String, TopicResponse> topics = new LinkedHashMap<>();
                     for (int i = 0; i < results.size(); i++) {
@@ -97,7 +97,7 @@ final class TransactionAdminHandlers {
 
     CompletionStage<DescribeTransactionsResponseData> describe(
             DescribeTransactionsRequestData data, KafkaRequest request) {
-        return each(request.context(), data.transactionalIds().stream().distinct(), (id, caller) -> {
+        return each(request, data.transactionalIds().stream().distinct(), (id, caller) -> {
                     var describe = DescribeTransactionRequest.newBuilder()
                             .setTransactionalId(id)
                             .build();

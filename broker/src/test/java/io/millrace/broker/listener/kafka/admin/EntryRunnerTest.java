@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka.admin;
 
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.api.memory.ResponseMemoryPool;
@@ -56,6 +57,39 @@ class EntryRunnerTest {
     }
 
     @Test
+void noEntryOrCallStartsAfterADisconnect() {
+    Deque<Runnable> inFlight = new ArrayDeque<>();
+    var entries = new EntryRunner(request, LONG_TIMEOUT_MILLIS).run(ENTRIES, (entry, context) -> CompletableFuture.supplyAsync(() -> entry, inFlight::add), (entry, error) -> -1);
+    var calls = KafkaCalls.each(request, ENTRIES.stream(), (entry, context) -> CompletableFuture.supplyAsync(() -> entry, inFlight::add));
+
+    request.responseMemory().close();
+    List.copyOf(inFlight).forEach(Runnable::run);
+
+    assertThat(inFlight).hasSize(EntryRunner.IN_FLIGHT_MAX + KafkaCalls.IN_FLIGHT_MAX);
+    assertThat(entries).isDone();
+    assertThat(calls).isDone();
+}
+
+/** The later calls complete at once, as denied ones do. That must not overflow the stack. */
+    @Test
+    void fewCallsAreInFlightAndResultsKeepTheirOrder() {
+        List<Integer> keys = IntStream.range(0, 200_000).boxed().toList();
+Deque<Runnable> inFlight = new ArrayDeque<>();
+        var results = KafkaCalls.each(
+                request,
+                keys.stream(),
+                (key, caller) -> key < 1_000
+                        ? CompletableFuture.supplyAsync(() -> key, inFlight::add)
+                        : CompletableFuture.completedFuture(key));
+
+        while (!inFlight.isEmpty()) {
+            assertThat(inFlight.size()).isLessThanOrEqualTo(KafkaCalls.IN_FLIGHT_MAX);
+            inFlight.removeLast().run();
+        }
+        assertThat(results).isCompletedWithValue(keys);
+    }
+
+@Test
     void entriesThatFailAtOnceDoNotOverflowTheStack() {
         var results = new EntryRunner(request, LONG_TIMEOUT_MILLIS)
                 .change(
