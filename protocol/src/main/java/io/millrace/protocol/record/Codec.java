@@ -11,6 +11,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
@@ -38,6 +40,7 @@ final class Codec {
     private static final int ZSTD_WINDOW_LOG_MAX = 23;
 
     private static final int ZSTD_LEVEL = 3;
+    private static final int LZ4_MAGIC = 0x184d2204;
 
     private Codec() {}
 
@@ -88,19 +91,24 @@ final class Codec {
      * @param compression any codec except {@code NONE}
      * @param sizeMax the size limit for the result, which also bounds allocation regardless of the sizes declared in
      *     the input
+     * @param strict whether to refuse framing that Kafka's clients, and therefore the mirror, may be unable to read
      * @throws TooLargeException if the result would exceed the limit
      * @throws IOException if the input is malformed
      * @throws CompressionUnavailableException if the codec's library cannot be loaded
      */
-    static Bytes decompress(Compression compression, Bytes compressed, int sizeMax) throws IOException {
+    static Bytes decompress(Compression compression, Bytes compressed, int sizeMax, boolean strict) throws IOException {
         try {
             if (compression == Compression.SNAPPY) {
                 return SnappyBlocks.decompress(compressed, sizeMax);
             }
             InputStream source =
                     new ByteArrayInputStream(compressed.unsafeArray(), compressed.unsafeOffset(), compressed.size());
-            try (InputStream in = decompressingStream(compression, source)) {
-                return readAll(in, initialCapacity(compressed, sizeMax), sizeMax);
+            try (InputStream in = decompressingStream(compression, source, strict)) {
+                Bytes result = readAll(in, initialCapacity(compressed, sizeMax), sizeMax);
+                if (strict && compression == Compression.LZ4) {
+                    requireOneLz4Frame(compressed.asByteBuffer().slice().order(ByteOrder.LITTLE_ENDIAN));
+                }
+                return result;
             }
         } catch (EOFException e) {
             throw new IOException("unexpected end of input", e);
@@ -112,14 +120,60 @@ final class Codec {
         }
     }
 
-    private static InputStream decompressingStream(Compression compression, InputStream in) throws IOException {
+    private static InputStream decompressingStream(Compression compression, InputStream in, boolean strict)
+            throws IOException {
         return switch (compression) {
-            case GZIP -> new GZIPInputStream(in, GZIP_BUFFER_BYTES);
+            case GZIP -> new GzipMembers(in, strict);
             case LZ4 -> new LZ4FrameInputStream(in);
             case ZSTD ->
                 new ZstdInputStreamNoFinalizer(in, RecyclingBufferPool.INSTANCE).setLongMax(ZSTD_WINDOW_LOG_MAX);
             case NONE, SNAPPY -> throw new IllegalArgumentException("no stream for " + compression);
         };
+    }
+
+    /** Walks the blocks of data that the library has accepted. */
+    private static void requireOneLz4Frame(ByteBuffer data) throws IOException {
+        int at = 0;
+        if (data.getInt(0) == LZ4_MAGIC) {
+            FLG flags = FLG.fromByte(data.get(4));
+            at = flags.isEnabled(FLG.Bits.CONTENT_SIZE) ? 15 : 7;
+            // The highest bit marks an uncompressed block. A compressed block of one byte is empty.
+            for (int size = data.getInt(at); (size & Integer.MAX_VALUE) != 0; size = data.getInt(at)) {
+                if (size == 1) {
+                    throw new IOException("a block is empty");
+                }
+                at += (size & Integer.MAX_VALUE) + (flags.isEnabled(FLG.Bits.BLOCK_CHECKSUM) ? 8 : 4);
+            }
+            at += flags.isEnabled(FLG.Bits.CONTENT_CHECKSUM) ? 8 : 4;
+        }
+        if (at != data.limit()) {
+            throw new IOException("there is more than one frame");
+        }
+    }
+
+    /** A gzip stream that loops over members. The JDK calls itself for each one, so empty ones overflow the stack. */
+    private static final class GzipMembers extends GZIPInputStream {
+        private final boolean strict;
+        private boolean reading;
+
+        GzipMembers(InputStream in, boolean strict) throws IOException {
+            super(in, Math.min(GZIP_BUFFER_BYTES, in.available() + 1));
+            this.strict = strict;
+        }
+
+        @Override
+        public int read(byte[] target, int offset, int length) throws IOException {
+            if (reading && strict) {
+                throw new IOException("there is more than one member");
+            }
+            int count = 0;
+            while (!reading && count == 0 && length > 0) {
+                reading = true;
+                count = super.read(target, offset, length);
+                reading = false;
+            }
+            return count;
+        }
     }
 
     static int initialCapacity(Bytes compressed, int sizeMax) {

@@ -36,6 +36,8 @@ public final class CorruptRecordBatchException extends RuntimeException {
         BAD_TIMESTAMP,
         /** The producer id is below -1, or it has no valid epoch or sequence number. */
         BAD_PRODUCER,
+        /** A header key is not valid UTF-8. */
+        BAD_HEADER_KEY,
         /** A variable-length integer overflows its type. */
         BAD_VARINT
     }

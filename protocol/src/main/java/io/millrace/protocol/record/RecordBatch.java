@@ -305,8 +305,9 @@ public final class RecordBatch {
      *
      * @param largest the size of the largest record
      * @param total the total size of all records
+     * @param headersMax the highest number of headers in one record
      */
-    public record RecordSizes(int largest, int total) {}
+    public record RecordSizes(int largest, int total, int headersMax) {}
 
     /** Calls {@link #validateRecords(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */
     public RecordSizes validateRecords() {
@@ -319,7 +320,8 @@ public final class RecordBatch {
      *
      * @param decompressedBytesMax the limit on the decompressed size of the records
      * @throws CorruptRecordBatchException any reason of {@code validate()}, BAD_COMPRESSION or TOO_LARGE; for an
-     *     invalid record, BAD_LENGTH, BAD_VARINT, BAD_COUNT, BAD_OFFSET, BAD_ATTRIBUTES or BAD_TIMESTAMP
+     *     invalid record, BAD_LENGTH, BAD_VARINT, BAD_COUNT, BAD_OFFSET, BAD_ATTRIBUTES, BAD_HEADER_KEY or
+     *     BAD_TIMESTAMP
      */
     public RecordSizes validateRecords(int decompressedBytesMax) {
         validate();
@@ -338,7 +340,8 @@ public final class RecordBatch {
     private RecordSizes scanRecords(int decompressedBytesMax, boolean repair) {
         int largest = 0;
         int total = 0;
-        RecordCursor cursor = cursor(decompressedBytesMax);
+        int headersMax = 0;
+        RecordCursor cursor = cursor(decompressedBytesMax, /* strict= */ true);
         boolean checkBase = !repair && timestampType() == TimestampType.CREATE_TIME;
         long max = NO_TIMESTAMP;
         while (cursor.next()) {
@@ -352,6 +355,8 @@ public final class RecordBatch {
             max = Math.max(max, cursor.timestampMillis());
             largest = Math.max(largest, cursor.sizeInBytes());
             total += cursor.sizeInBytes();
+            headersMax = Math.max(headersMax, cursor.headerCount());
+            cursor.validateHeaderKeys();
         }
         if (repair && max != maxTimestampMillis()) {
             setMaxTimestamp(max);
@@ -362,7 +367,7 @@ public final class RecordBatch {
                     BatchLayout.MAX_TIMESTAMP,
                     "maximum timestamp is " + maxTimestampMillis() + ", but the largest record timestamp is " + max);
         }
-        return new RecordSizes(largest, total);
+        return new RecordSizes(largest, total, headersMax);
     }
 
     /**
@@ -393,6 +398,10 @@ public final class RecordBatch {
      * @throws CompressionUnavailableException if the library of the batch's codec cannot be loaded
      */
     public RecordCursor cursor(int decompressedBytesMax) {
+        return cursor(decompressedBytesMax, /* strict= */ false);
+    }
+
+    private RecordCursor cursor(int decompressedBytesMax, boolean strict) {
         validateHeader(isCompacted());
         Compression compression = compression();
         int section = position() + BatchLayout.RECORDS;
@@ -401,7 +410,7 @@ public final class RecordBatch {
             return new RecordCursor(this, stored, source.unsafeOffset(), RecordCursor.NOT_COMPRESSED);
         }
         try {
-            Bytes records = Codec.decompress(compression, stored, decompressedBytesMax);
+            Bytes records = Codec.decompress(compression, stored, decompressedBytesMax, strict);
             return new RecordCursor(this, records, 0, section);
         } catch (Codec.TooLargeException e) {
             throw corrupt(Reason.TOO_LARGE, BatchLayout.RECORDS, "records are too large: " + e.getMessage());

@@ -30,6 +30,7 @@ public final class RecordCursor {
     private final int compressedAt;
 
     private final int sectionEnd;
+    private final int batchBytes;
     private final int count;
     private final int lastOffsetDelta;
     private final long baseOffset;
@@ -65,6 +66,7 @@ public final class RecordCursor {
         this.compressedAt = compressedAt;
         this.at = section.unsafeOffset();
         this.sectionEnd = at + section.size();
+        this.batchBytes = section.size();
         this.recordStart = at;
         this.count = batch.recordCount();
         this.lastOffsetDelta = batch.lastOffsetDelta();
@@ -146,7 +148,34 @@ public final class RecordCursor {
         return headerCount;
     }
 
-    /** Decodes the headers on each call. Malformed UTF-8 in a key is replaced with U+FFFD. */
+    /** Returns the approximate heap size of {@link #toRecord}, including the bytes that it refers to. */
+    public long heapBytes() {
+        return sizeInBytes() + (1L + headerCount) * RecordLimits.OBJECT_BYTES;
+    }
+
+    /** Returns the uncompressed size of all records of the batch. */
+    public int batchBytes() {
+        return batchBytes;
+    }
+
+    /** Throws BAD_HEADER_KEY unless decoding preserves all header keys. */
+    void validateHeaderKeys() {
+        at = headersAt; // The last header ends where the record ends.
+        for (int i = 0; i < headerCount; i++) {
+            int size = readVarint(sectionEnd);
+            if (!Utf8.isValid(array, skip(size), size)) {
+                throw corrupt(
+                        Reason.BAD_HEADER_KEY,
+                        "the key of header " + i + " is not UTF-8; put binary data in the value");
+            }
+            skip(readVarint(sectionEnd));
+        }
+    }
+
+    /**
+     * Decodes the headers on each call. Logs of version 1.0.0 can have malformed UTF-8 in a key. It becomes {@code ?},
+     * because U+FFFD would triple the size of a copy.
+     */
     public List<Header> headers() {
         if (headerCount == 0) {
             return List.of();
@@ -157,6 +186,9 @@ public final class RecordCursor {
         for (int i = 0; i < headers.length; i++) {
             int nameSize = readVarint(sectionEnd);
             String name = Bytes.wrap(array, at, nameSize).toUtf8();
+            if (name.indexOf('\ufffd') >= 0 && !Utf8.isValid(array, at, nameSize)) {
+                name = name.replace('\ufffd', '?');
+            }
             at += nameSize;
             int size = readVarint(sectionEnd);
             headers[i] = new Header(name, slice(at, size));

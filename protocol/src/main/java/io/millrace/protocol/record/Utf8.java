@@ -20,6 +20,30 @@ final class Utf8 {
         return true;
     }
 
+    /** Returns whether the bytes are well-formed UTF-8 (RFC 3629, section 4). */
+    static boolean isValid(byte[] array, int from, int size) {
+        int end = from + size;
+        for (int at = from; at < end; ) {
+            int lead = array[at++] & 0xff;
+            if (lead < 0x80) {
+                continue;
+            }
+            int following = lead < 0xe0 ? 1 : lead < 0xf0 ? 2 : 3;
+            if (lead < 0xc2 || lead > 0xf4 || following > end - at) {
+                return false;
+            }
+            int secondMin = lead == 0xe0 ? 0xa0 : lead == 0xf0 ? 0x90 : 0x80;
+            int secondMax = lead == 0xed ? 0x9f : lead == 0xf4 ? 0x8f : 0xbf;
+            for (int i = 0; i < following; i++) {
+                int next = array[at++] & 0xff;
+                if (i == 0 ? next < secondMin || next > secondMax : (next & 0xc0) != 0x80) {
+                    return false;
+                }
+            }
+        }
+        return true;
+    }
+
     /** Returns the encoded size of a text that {@link #canEncode} accepts. The result may exceed {@code 2^31}. */
     static long sizeOf(String text) {
         long size = text.length();

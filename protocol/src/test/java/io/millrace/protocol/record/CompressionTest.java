@@ -42,7 +42,7 @@ class CompressionTest {
         int records = plain.size() - RecordBatch.HEADER_SIZE;
         RecordBatch bomb = RecordBatch.at(batch(compression, new byte[4 * MIB]), 0);
 
-        assertThat(bomb.validateRecords(records)).isEqualTo(new RecordBatch.RecordSizes(records, records));
+        assertThat(bomb.validateRecords(records)).isEqualTo(new RecordBatch.RecordSizes(records, records, 0));
         assertRejected(Reason.TOO_LARGE, () -> bomb.validateRecords(records - 1));
         assertRejected(Reason.TOO_LARGE, () -> bomb.cursor(1));
     }
@@ -53,7 +53,7 @@ class CompressionTest {
         Bytes claim = Bytes.wrap(new byte[] {(byte) 0xff, (byte) 0xff, (byte) 0xff, (byte) 0xff, 7, 0, 0});
 
         assertThatExceptionOfType(Codec.TooLargeException.class)
-                .isThrownBy(() -> Codec.decompress(Compression.SNAPPY, claim, 16 * MIB));
+                .isThrownBy(() -> Codec.decompress(Compression.SNAPPY, claim, 16 * MIB, true));
     }
 
     @Test
@@ -61,7 +61,7 @@ class CompressionTest {
         byte[] plain = new byte[100_000];
         Arrays.fill(plain, (byte) 3);
 
-        Bytes decompressed = Codec.decompress(Compression.SNAPPY, Bytes.wrap(Snappy.compress(plain)), MIB);
+        Bytes decompressed = Codec.decompress(Compression.SNAPPY, Bytes.wrap(Snappy.compress(plain)), MIB, true);
 
         assertThat(decompressed).isEqualTo(Bytes.wrap(plain));
     }

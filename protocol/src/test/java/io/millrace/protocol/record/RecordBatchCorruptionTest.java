@@ -240,7 +240,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void widestTimestampRangeIsReadLikeKafka() {
+    void widestTimestampRangeIsRefusedButStaysReadable() {
         Bytes batch = Samples.batchOf(List.of(
                 new StoredRecord(0, RecordBatch.NO_TIMESTAMP, null, null, List.of()),
                 new StoredRecord(1, Long.MAX_VALUE, null, null, List.of())));
@@ -277,10 +277,8 @@ class RecordBatchCorruptionTest {
         batch[BatchLayout.RECORDS + 8] = (byte) 0xff;
         Bytes sealed = Bytes.wrap(Samples.withValidCrc(batch));
 
-        RecordBatch.at(sealed, 0).validateRecords();
-
-        assertThat(Samples.decode(sealed)).isEqualTo(KafkaOracle.decode(sealed));
-        assertThat(Samples.decode(sealed).get(0).headers()).containsExactly(new Header("\ufffdb", null));
+        assertThatThrownBy(RecordBatch.at(sealed, 0)::validateRecords).hasMessageContaining("BAD_HEADER_KEY");
+        assertThat(Samples.decode(sealed).get(0).headers()).containsExactly(new Header("?b", null));
     }
 
     @Test

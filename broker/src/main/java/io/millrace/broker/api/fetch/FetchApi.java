@@ -66,6 +66,9 @@ public final class FetchApi {
     /** The approximate heap size of one partition in a response, without its records or error. */
     private static final int PARTITION_OVERHEAD_BYTES = 128;
 
+    /** After this much allocation for decoding, the remaining partitions of a fetch get no records. */
+    private static final int DECODING_BYTES_MAX = 16 << 20;
+
     /** The heap per subscribed partition. Each one needs about 4 KiB, so all of them use an eighth of the heap. */
     private static final int HEAP_BYTES_PER_SUBSCRIPTION = 32 << 10;
 
@@ -385,6 +388,7 @@ public final class FetchApi {
         FetchResponse.Builder response = FetchResponse.newBuilder();
         long heapBytes = (long) outcomes.size() * PARTITION_OVERHEAD_BYTES;
         long remaining = maxBytes;
+        long decodingBytes = 0;
         for (MultiPartitionFetch.Outcome outcome : outcomes) {
             MultiPartitionFetch.FetchSpec spec = outcome.spec();
             PartitionReply.Fetched fetched = outcome.fetched();
@@ -397,11 +401,12 @@ public final class FetchApi {
                 continue;
             }
             int size = fetched.batches().sizeBytes();
-            boolean fits = size <= remaining || remaining == maxBytes;
+            boolean fits = (size <= remaining || remaining == maxBytes) && decodingBytes < DECODING_BYTES_MAX;
             FetchResult result =
                     FetchResult.of(fits ? fetched : fetched.withoutBatches(), format, spec.offset(), spec.maxBytes());
             remaining -= fits ? Math.max(size, result.sizeBytes()) : 0; // compressed batches may grow a thousandfold
             heapBytes += result.heapBytes();
+            decodingBytes += result.decodingBytes();
             response.addPartitions(result.partition(target));
         }
         reservation.resize(heapBytes);

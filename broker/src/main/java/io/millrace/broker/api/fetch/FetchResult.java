@@ -12,6 +12,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchedPartition;
@@ -23,19 +24,26 @@ import java.util.OptionalInt;
 
 /** The data fetched from one partition, in the format that the client requested: decoded records or opaque batches. */
 final class FetchResult {
-    /** The approximate heap overhead of a decoded record or header, in bytes. */
-    private static final int RECORD_OVERHEAD = 128;
+    /** The most records and headers that one result decodes, unless its first record has more. */
+    private static final int OBJECTS_MAX = 32_768;
 
     private final List<Record> records;
     private final ByteString batches;
     private final long nextOffset;
     private final PartitionReply.Fetched fetched;
+    private final long decodingBytes;
 
-    private FetchResult(List<Record> records, ByteString batches, long nextOffset, PartitionReply.Fetched fetched) {
+    private FetchResult(
+            List<Record> records,
+            ByteString batches,
+            long nextOffset,
+            PartitionReply.Fetched fetched,
+            long decodingBytes) {
         this.records = records;
         this.batches = batches;
         this.nextOffset = nextOffset;
         this.fetched = fetched;
+        this.decodingBytes = decodingBytes;
     }
 
     /**
@@ -48,7 +56,7 @@ final class FetchResult {
     static FetchResult of(PartitionReply.Fetched fetched, FetchRequest.Format format, long offset, int bytesMax) {
         LogSlice read = fetched.batches();
         if (read.isEmpty()) {
-            return new FetchResult(List.of(), ByteString.EMPTY, offset, fetched);
+            return new FetchResult(List.of(), ByteString.EMPTY, offset, fetched, 0);
         }
         if (format == FetchRequest.Format.RECORD_BATCHES) {
             // These are the replicated bytes, which no longer change. They are concatenated without copying.
@@ -56,11 +64,14 @@ final class FetchResult {
                     .map(piece ->
                             UnsafeByteOperations.unsafeWrap(piece.array(), piece.arrayOffset(), piece.sizeBytes()))
                     .toList();
-            return new FetchResult(List.of(), ByteString.copyFrom(pieces), read.nextOffset(), fetched);
+            return new FetchResult(List.of(), ByteString.copyFrom(pieces), read.nextOffset(), fetched, 0);
         }
-        List<Record> records = new ArrayList<>();
-        long next = decode(read, offset, bytesMax, records);
-        return new FetchResult(records, ByteString.EMPTY, next, fetched);
+        return decode(fetched, offset, bytesMax);
+    }
+
+    /** Returns the approximate allocation for decoding, which includes the whole of each decompressed batch. */
+    long decodingBytes() {
+        return decodingBytes;
     }
 
     /** Returns the serialized size of all records. */
@@ -75,7 +86,7 @@ final class FetchResult {
         for (Record record : records) {
             objects += record.getHeadersCount();
         }
-        return sizeBytes() + objects * RECORD_OVERHEAD;
+        return sizeBytes() + objects * RecordLimits.OBJECT_BYTES;
     }
 
     /**
@@ -124,26 +135,32 @@ final class FetchResult {
                 .build();
     }
 
-    /** Adds the records to the list and returns the offset to fetch next, which skips any gap after the last one. */
-    private static long decode(LogSlice slice, long fromOffset, int bytesMax, List<Record> records) {
+    /** The next offset of the result skips any gap after the last record. */
+    private static FetchResult decode(PartitionReply.Fetched fetched, long fromOffset, int bytesMax) {
+        List<Record> records = new ArrayList<>();
         long size = 0;
-        for (RecordBatch batch : slice.batches()) {
+        long objects = 0;
+        long allocated = 0;
+        for (RecordBatch batch : fetched.batches().batches()) {
             if (batch.lastOffset() < fromOffset || batch.isControl()) {
                 continue;
             }
             RecordCursor cursor = batch.cursor();
+            allocated += batch.isCompressed() ? cursor.batchBytes() : 0;
             while (cursor.next()) {
                 if (cursor.offset() < fromOffset) {
                     continue;
                 }
                 size += cursor.sizeInBytes();
-                if (size > bytesMax && !records.isEmpty()) {
-                    return cursor.offset();
+                objects += 1 + cursor.headerCount();
+                if ((size > bytesMax || objects > OBJECTS_MAX) && !records.isEmpty()) {
+                    return new FetchResult(records, ByteString.EMPTY, cursor.offset(), fetched, allocated);
                 }
+                allocated += cursor.heapBytes();
                 records.add(toRecord(cursor, batch.isCompressed()));
             }
         }
-        return slice.nextOffset();
+        return new FetchResult(records, ByteString.EMPTY, fetched.batches().nextOffset(), fetched, allocated);
     }
 
     /**

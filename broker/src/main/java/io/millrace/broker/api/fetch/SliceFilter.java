@@ -7,6 +7,7 @@ import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.record.RecordLimits;
 import java.io.ByteArrayOutputStream;
 import java.util.Iterator;
 
@@ -61,7 +62,7 @@ final class SliceFilter {
             stopOffset = Math.min(stopOffset, record.offset());
             return false;
         }
-        decodedBytes += record.sizeInBytes();
+        decodedBytes += record.sizeInBytes() + RecordLimits.headerOverheadBytes(record.headerCount());
         return scan.test(record.toRecord()) == RecordFilter.Result.MATCH;
     }
 

@@ -254,7 +254,14 @@ public final class ProduceApi {
             ResponseMemoryPool.Reservation reservation,
             boolean asLeader,
             Optional<TransactionalWrite> transaction) {
-        ProduceValidator.ValidatedProduce accepted = validator.validate(request, asLeader, transaction.isPresent());
+        if (asLeader) {
+            context.checkDecompressed();
+        }
+        boolean trustedImport = request.getPreserveOffsets() && access.isSuperUser(context.caller());
+        ProduceValidator.ValidatedProduce accepted = validator.validate(
+                request,
+                new ProduceValidator.Options(
+                        asLeader, transaction.isPresent(), trustedImport, context::onDecompressed));
         reserveIfLarge(reservation, accepted.responseBytesMax());
         PartitionRequest.Produce produce = accepted.produce();
         if (produce == null) {

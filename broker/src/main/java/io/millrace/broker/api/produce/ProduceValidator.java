@@ -22,6 +22,7 @@ import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
 import java.util.ArrayList;
@@ -31,6 +32,7 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -46,6 +48,12 @@ public final class ProduceValidator {
 
     /** The approximate heap size of one duplicate's entry in the response. */
     private static final long DUPLICATE_BYTES = 40;
+
+    /** Each one sets up a codec, also on the partition's thread if duplicates are removed. */
+    private static final int COMPRESSED_BATCHES_MAX = 256;
+
+    /** An imported record may be a nested dead letter. */
+    private static final int IMPORTED_HEADERS_MAX = RecordLimits.HEADERS_MAX + 1_000;
 
     private final TopicSettingsCache settingsCache = new TopicSettingsCache();
     private final TopicLookup topics;
@@ -100,21 +108,26 @@ public final class ProduceValidator {
     }
 
     /**
+     * What the caller knows about a request.
+     *
+     * @param repairTimestamps whether to correct the maximum timestamp of encoded batches
+     * @param transactional true if the request has a transaction, or if its caller has named a transactional id
+     * @param trustedImport whether a super user imports it. A backup can have records from before {@link RecordLimits}.
+     * @param onDecompressed gets an upper bound on the decompressed bytes of each batch
+     */
+    record Options(
+            boolean repairTimestamps, boolean transactional, boolean trustedImport, IntConsumer onDecompressed) {}
+
+    /**
      * Validates all messages, and continues after an invalid one.
      *
      * @throws io.millrace.broker.error.ApiException if the request is rejected
      */
     ValidatedProduce validate(ProduceRequest request) {
-        return validate(request, false);
+        return validate(request, new Options(false, request.hasTransaction(), false, bytes -> {}));
     }
 
-    /** Like {@link #validate(ProduceRequest)}, and can correct the maximum timestamp of encoded batches. */
-    ValidatedProduce validate(ProduceRequest request, boolean repairTimestamps) {
-        return validate(request, repairTimestamps, request.hasTransaction());
-    }
-
-    /** @param transactional true if the request has a transaction, or if its caller has named a transactional id */
-    ValidatedProduce validate(ProduceRequest request, boolean repairTimestamps, boolean transactional) {
+    ValidatedProduce validate(ProduceRequest request, Options options) {
         if (TopicName.isInternal(request.getTopic())) {
             throw new ApiError.InvalidRequest("topic", "clients cannot write to internal topics").asException();
         }
@@ -124,11 +137,11 @@ public final class ProduceValidator {
         }
         TopicSettings settings = settingsCache.of(topic);
         if (request.getPreserveOffsets()) {
-            return validateImport(topic, settings, request);
+            return validateImport(topic, settings, request, options.trustedImport());
         }
         return switch (request.getPayloadCase()) {
             case RECORDS -> validateRecords(topic, settings, request);
-            case RECORD_BATCHES -> validateBatches(topic, settings, request, repairTimestamps, transactional);
+            case RECORD_BATCHES -> validateBatches(topic, settings, request, options);
             case PAYLOAD_NOT_SET -> throw new ApiError.EmptyBatch().asException();
         };
     }
@@ -225,7 +238,7 @@ public final class ProduceValidator {
 
     /** Returns the topic's record size limit, capped by the broker's. */
     private int messageBytesMax(TopicSettings settings) {
-        int brokerLimit = messageBytesMax.getAsInt();
+        int brokerLimit = Math.min(messageBytesMax.getAsInt(), RecordLimits.bytesMax(requestBytesMax));
         return Math.min(brokerLimit, settings.messageBytesMax().orElse(brokerLimit));
     }
 
@@ -238,10 +251,9 @@ public final class ProduceValidator {
             ValidationResults messages) {
         Bytes key = record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null;
         Bytes value = record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null;
-        List<Header> headers = record.getHeadersList().stream()
-                .map(h -> new Header(h.getKey(), h.hasValue() ? ByteStrings.toBytes(h.getValue()) : null))
-                .toList();
-        Optional<ApiError> tooLarge = tooLarge(index, RecordBatchBuilder.sizeOfBatchOf(key, value, headers), largest);
+        List<Header> headers = RecordRules.headersOf(record);
+        Optional<ApiError> tooLarge =
+                tooLarge(index, RecordBatchBuilder.sizeOfBatchOf(key, value, headers), headers.size(), largest);
         if (tooLarge.isPresent()) {
             messages.addInvalid(tooLarge.get());
             return;
@@ -258,7 +270,8 @@ public final class ProduceValidator {
 
     // Encoded batches.
 
-    private ValidatedProduce validateImport(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
+    private ValidatedProduce validateImport(
+            TopicMetadata topic, TopicSettings settings, ProduceRequest request, boolean trusted) {
         PartitionTarget target = topics.partition(topic, request.getPartition());
         Bytes bytes = ByteStrings.takeOwnership(request.getRecordBatches());
         if (bytes.size() > requestBytesMax) {
@@ -268,7 +281,9 @@ public final class ProduceValidator {
         }
         try {
             RecordBatch batch = RecordBatch.at(bytes, 0);
-            int largest = batch.validateImported(decompressedBytesMax).largest();
+            RecordBatch.RecordSizes sizes = batch.validateImported(Math.max(decompressedBytesMax, requestBytesMax));
+            long largest = (long) RecordBatch.HEADER_SIZE + sizes.largest();
+            int limit = trusted ? requestBytesMax : RecordLimits.bytesMax(requestBytesMax);
             if (batch.sizeInBytes() != bytes.size()
                     || batch.hasProducer()
                     || batch.isControl()
@@ -280,11 +295,13 @@ public final class ProduceValidator {
                                 "preserve_offsets",
                                 "needs a partition and one batch, without a producer id or a transaction, below offset 2^62")
                         .asException();
-            } else if (RecordBatch.HEADER_SIZE + largest > requestBytesMax) { // Routes and dead letters write it again.
-                throw new ApiError.MessageTooLarge(
-                                "a record", RecordBatch.HEADER_SIZE + (long) largest, requestBytesMax)
-                        .asException();
+            } else if (largest > limit) { // Routes and dead letters write it again.
+                throw new ApiError.MessageTooLarge("a record", largest, limit).asException();
             }
+            RecordRules.checkHeaderCount(sizes.headersMax(), trusted ? Integer.MAX_VALUE : IMPORTED_HEADERS_MAX)
+                    .ifPresent(error -> {
+                        throw error.asException();
+                    });
             if (batch.recordCount() > 0 && batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
                 batch.setLogAppendTime(wallClockMillis.getAsLong()); // or retention would delete it at once
             }
@@ -302,11 +319,7 @@ public final class ProduceValidator {
     }
 
     private ValidatedProduce validateBatches(
-            TopicMetadata topic,
-            TopicSettings settings,
-            ProduceRequest request,
-            boolean repairTimestamps,
-            boolean transactional) {
+            TopicMetadata topic, TopicSettings settings, ProduceRequest request, Options options) {
         if (!request.hasPartition()) {
             throw new ApiError.InvalidRequest("partition", "is required for encoded batches").asException();
         }
@@ -324,8 +337,8 @@ public final class ProduceValidator {
                 batches,
                 settings,
                 messages,
-                repairTimestamps,
-                batch -> checkTransaction(batch, request, transactional));
+                options,
+                batch -> checkTransaction(batch, request, options.transactional()));
         return buildResult(
                 settings, target, request, messages, valid.plainBytes(), () -> concatenated(batches, valid.batches()));
     }
@@ -346,39 +359,34 @@ public final class ProduceValidator {
             Bytes batches,
             TopicSettings settings,
             ValidationResults messages,
-            boolean repairTimestamps,
+            Options options,
             Function<RecordBatch, Optional<ApiError>> transactionRules) {
         List<RecordBatch> valid = new ArrayList<>();
         long plainBytes = 0;
         long now = wallClockMillis.getAsLong();
         RecordRules rules = new RecordRules(settings, now);
-        int seen = 0;
+
         int decompressedBytesLeft = decompressedBytesMax;
-        boolean idempotent = false;
+
         try {
+            checkBatchCount(batches);
             for (RecordBatch batch : RecordBatches.iterate(batches)) {
-                seen++;
-                idempotent |= batch.hasProducer();
-                if (idempotent && seen > 1) {
-                    // A request has a single outcome, so it must not be partly a duplicate.
-                    throw new ApiError.InvalidRequest(
-                                    "record_batches", "an idempotent batch must be the only batch in its request")
-                            .asException();
-                }
                 Optional<ApiError> problem;
                 try {
-                    RecordBatch.RecordSizes sizes = repairTimestamps
+                    RecordBatch.RecordSizes sizes = options.repairTimestamps()
                             ? batch.validateRecordsAndRepairMaxTimestamp(decompressedBytesLeft)
                             : batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
+                    options.onDecompressed().accept(batch.isCompressed() ? sizes.total() : 0);
                     problem = transactionRules
                             .apply(batch)
-                            .or(() -> checkBatch(batch, sizes.largest(), settings))
+                            .or(() -> checkBatch(batch, sizes, settings))
                             .or(() -> rules.check(batch, decompressedBytesMax));
                     plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.total() : 0;
                 } catch (CorruptRecordBatchException e) {
                     problem = Optional.of(corrupt(e));
                     if (batch.isCompressed() && e.reason() != CorruptRecordBatchException.Reason.BAD_CRC) {
+                        options.onDecompressed().accept(decompressedBytesLeft);
                         decompressedBytesLeft /= 2; // the amount decompressed before the failure is unknown
                     }
                 }
@@ -397,6 +405,27 @@ public final class ProduceValidator {
             throw corrupt(e).asException();
         }
         return new ValidBatches(valid, plainBytes);
+    }
+
+    private static void checkBatchCount(Bytes batches) {
+        int seen = 0;
+        int compressed = 0;
+        boolean idempotent = false;
+        for (RecordBatch batch : RecordBatches.iterate(batches)) {
+            seen++;
+            idempotent |= batch.hasProducer();
+            if (idempotent && seen > 1) {
+                // A request has a single outcome, so it must not be partly a duplicate.
+                throw new ApiError.InvalidRequest(
+                                "record_batches", "an idempotent batch must be the only batch in its request")
+                        .asException();
+            } else if (batch.isCompressed() && ++compressed > COMPRESSED_BATCHES_MAX) {
+                throw new ApiError.InvalidRequest(
+                                "record_batches",
+                                "more than " + COMPRESSED_BATCHES_MAX + " are compressed; use larger batches")
+                        .asException();
+            }
+        }
     }
 
     /** Checks that a client's batch matches the transaction of its request. */
@@ -428,17 +457,15 @@ public final class ProduceValidator {
         return Optional.of(new ApiError.InvalidRequest("record_batches", problem));
     }
 
-    /**
-     * Checks a batch against the topic's settings.
-     *
-     * @param largest the size of its largest record
-     */
-    private Optional<ApiError> checkBatch(RecordBatch batch, int largest, TopicSettings settings) {
+    /** Checks a batch against the limits and the topic's settings. */
+    private Optional<ApiError> checkBatch(RecordBatch batch, RecordBatch.RecordSizes sizes, TopicSettings settings) {
         if (!settings.compression().allows(batch.compression())) {
             return Optional.of(new ApiError.CompressionNotAllowed(batch.compression(), settings.compression()));
         }
         int limit = messageBytesMax(settings);
-        return RecordBatch.HEADER_SIZE + largest > limit ? recordTooLarge(batch, limit) : Optional.empty();
+        return RecordBatch.HEADER_SIZE + sizes.largest() > limit || sizes.headersMax() > RecordLimits.HEADERS_MAX
+                ? recordTooLarge(batch, limit)
+                : Optional.empty();
     }
 
     private ApiError corrupt(CorruptRecordBatchException e) {
@@ -452,7 +479,8 @@ public final class ProduceValidator {
     private Optional<ApiError> recordTooLarge(RecordBatch batch, int limit) {
         RecordCursor records = batch.cursor(decompressedBytesMax);
         for (int i = 0; records.next(); i++) {
-            Optional<ApiError> found = tooLarge(i, (long) RecordBatch.HEADER_SIZE + records.sizeInBytes(), limit);
+            Optional<ApiError> found =
+                    tooLarge(i, (long) RecordBatch.HEADER_SIZE + records.sizeInBytes(), records.headerCount(), limit);
             if (found.isPresent()) {
                 return Optional.of(new ApiError.InvalidRecord(i, found.get()));
             }
@@ -460,10 +488,10 @@ public final class ProduceValidator {
         return Optional.empty();
     }
 
-    private static Optional<ApiError> tooLarge(int index, long sizeBytes, int limit) {
+    private static Optional<ApiError> tooLarge(int index, long sizeBytes, int headerCount, int limit) {
         return sizeBytes > limit
                 ? Optional.of(new ApiError.MessageTooLarge("record " + index, sizeBytes, limit))
-                : Optional.empty();
+                : RecordRules.checkHeaderCount(headerCount, RecordLimits.HEADERS_MAX);
     }
 
     /** Compacts the valid batches in place, overwriting any invalid ones between them. */

@@ -3,12 +3,16 @@ package io.millrace.broker.api.produce;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.v1.Record;
+import java.util.List;
 import java.util.Optional;
 
-/** A topic's rules for the keys and timestamps of records, at the time of one request. */
-final class RecordRules {
+/** The rules for the headers of records, and a topic's rules for keys and timestamps at the time of one request. */
+public final class RecordRules {
     private final long nowMillis;
     private final boolean requiresKey;
     private final long aheadMillisMax;
@@ -49,6 +53,26 @@ final class RecordRules {
             }
         }
         return isAhead ? check(true, batch.maxTimestampMillis()) : Optional.empty();
+    }
+
+    /** Returns the error if a record has too many headers. */
+    public static Optional<ApiError> checkHeaderCount(int count, int countMax) {
+        return count <= countMax
+                ? Optional.empty()
+                : Optional.of(new ApiError.InvalidRequest(
+                        "records.headers",
+                        "a record has " + count + " headers; the limit is " + countMax + ". Move data to the value"));
+    }
+
+    /** Converts the headers of a plain record. Throws INVALID_REQUEST for a key from JSON that is not Unicode text. */
+    public static List<Header> headersOf(Record record) {
+        try {
+            return record.getHeadersList().stream()
+                    .map(it -> new Header(it.getKey(), it.hasValue() ? ByteStrings.toBytes(it.getValue()) : null))
+                    .toList();
+        } catch (IllegalArgumentException e) {
+            throw new ApiError.InvalidRequest("records.headers", String.valueOf(e.getMessage())).asException();
+        }
     }
 
     /** Retention would keep such a record, and all later ones, until its timestamp expires (KIP-937). */

@@ -4,6 +4,7 @@ import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
@@ -16,10 +17,14 @@ import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 /** The writes of one client call. It keeps them within the connection's request and response memory. Thread-safe. */
 public final class WriteContext {
+    private static final long DECOMPRESSED_BYTES_MAX = 128 << 20;
+
+    private final AtomicLong decompressedBytes = new AtomicLong();
     private final RequestContext caller;
     private final PartitionGateway gateway;
     private final RequestMemoryPool pending;
@@ -47,6 +52,23 @@ public final class WriteContext {
 
     RequestContext caller() {
         return caller;
+    }
+
+    /** Starts a Kafka request, whose partitions share one limit on decompression. */
+    public void startRequest() {
+        decompressedBytes.set(0);
+    }
+
+    void onDecompressed(int bytes) {
+        decompressedBytes.addAndGet(bytes);
+    }
+
+    /** Throws a retriable error at the limit, so that the client sends the remaining partitions again. */
+    void checkDecompressed() {
+        if (decompressedBytes.get() >= DECOMPRESSED_BYTES_MAX) {
+            throw new ApiError.Overloaded("the request has too many bytes to decompress", DECOMPRESSED_BYTES_MAX)
+                    .asException();
+        }
     }
 
     SequenceGaps sequenceGaps() {

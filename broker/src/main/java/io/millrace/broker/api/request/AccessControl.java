@@ -156,6 +156,10 @@ public final class AccessControl {
         return audited(caller, Resource.CLUSTER, action, details, work);
     }
 
+    public boolean isSuperUser(RequestContext caller) {
+        return authorizer.isSuperUser(caller.principal());
+    }
+
     private void record(
             RequestContext caller,
             Resource resource,

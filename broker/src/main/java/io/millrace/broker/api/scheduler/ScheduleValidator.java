@@ -4,6 +4,7 @@ import static io.millrace.broker.api.group.GroupRequestValidator.check;
 
 import com.google.protobuf.MessageLite;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.produce.RecordRules;
 import io.millrace.broker.api.produce.TopicSettingsCache;
 import io.millrace.broker.coordinator.scheduler.SchedulerClient;
 import io.millrace.broker.coordinator.scheduler.state.IndexEntry;
@@ -15,9 +16,9 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.ByteStrings;
-import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.DelayedMessage;
 import io.millrace.protocol.v1.PrepareMessageRequest;
@@ -51,16 +52,22 @@ public final class ScheduleValidator {
     }
 
     List<SchedulerClient.Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
-        return validate(topic, parsedSettings.of(topic), messages);
+        int bytesMax = Math.min(messageBytesMax.getAsInt(), RecordLimits.bytesMax(requestBytesMax));
+        return validate(topic, parsedSettings.of(topic), messages, bytesMax, RecordLimits.HEADERS_MAX);
     }
 
-    /** Ignores the topic's rules, which may have changed since the message was accepted. Its delivery applies them. */
+    /** Ignores the limits and the topic's rules, which may have changed since the message was accepted. */
     SchedulerClient.Submission validateRestored(TopicMetadata topic, DelayedMessage message) {
-        return validate(topic, TopicSettings.of(Map.of()), List.of(message)).get(0);
+        return validate(topic, TopicSettings.of(Map.of()), List.of(message), requestBytesMax, Integer.MAX_VALUE)
+                .get(0);
     }
 
     private List<SchedulerClient.Submission> validate(
-            TopicMetadata topic, TopicSettings settings, List<DelayedMessage> messages) {
+            TopicMetadata topic,
+            TopicSettings settings,
+            List<DelayedMessage> messages,
+            int brokerBytesMax,
+            int headersMax) {
         check(!topic.hasInternalName(), "topic", "clients cannot write to internal topics");
         checkRange("the number of messages", messages.size(), 1, MESSAGES_MAX);
         long totalBytes = messages.stream()
@@ -69,14 +76,17 @@ public final class ScheduleValidator {
         if (totalBytes > requestBytesMax) {
             throw new ApiError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
         }
-        int bytesMax =
-                Math.min(messageBytesMax.getAsInt(), settings.messageBytesMax().orElse(Integer.MAX_VALUE));
+        int bytesMax = Math.min(brokerBytesMax, settings.messageBytesMax().orElse(Integer.MAX_VALUE));
         int keylessPartition = ThreadLocalRandom.current().nextInt(topic.partitionCount());
         List<SchedulerClient.Submission> valid = new ArrayList<>();
         for (DelayedMessage message : messages) {
             boolean relative = message.hasDelayMillis();
             check(relative || message.hasDeliverAtMillis(), "messages", "each needs delay_millis or deliver_at_millis");
             check(message.hasRecord(), "record", "is required");
+            int headerCount = message.getRecord().getHeadersCount();
+            RecordRules.checkHeaderCount(headerCount, headersMax).ifPresent(error -> {
+                throw error.asException();
+            });
             StoredRecord record = stored(message.getRecord());
             Bytes key = record.key();
             check(
@@ -92,7 +102,8 @@ public final class ScheduleValidator {
                 partition = topics.partition(topic, message.getPartition()).partition();
             }
             long millis = relative ? message.getDelayMillis() : message.getDeliverAtMillis();
-            valid.add(new SchedulerClient.Submission(record, (int) sizeBytes, partition, relative, millis, 0));
+            int chargedBytes = (int) sizeBytes + RecordLimits.headerOverheadBytes(headerCount);
+            valid.add(new SchedulerClient.Submission(record, chargedBytes, partition, relative, millis, 0));
         }
         return valid;
     }
@@ -133,9 +144,7 @@ public final class ScheduleValidator {
                 RecordBatch.NO_TIMESTAMP,
                 record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null,
                 record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null,
-                record.getHeadersList().stream()
-                        .map(it -> new Header(it.getKey(), it.hasValue() ? ByteStrings.toBytes(it.getValue()) : null))
-                        .toList());
+                RecordRules.headersOf(record));
     }
 
     static void checkRange(String field, long value, long min, long max) {

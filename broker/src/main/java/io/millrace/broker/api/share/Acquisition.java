@@ -16,6 +16,7 @@ import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -41,9 +42,6 @@ final class Acquisition {
 
     /** Lets one fetch cover a few small messages that are not adjacent. */
     private static final int READ_BYTES_MIN = 16 << 10;
-
-    /** The approximate heap overhead of a decoded record or header. */
-    private static final int RECORD_OVERHEAD_BYTES = 128;
 
     private static final int WAITER_HEAP_BYTES = 1 << 10;
 
@@ -156,7 +154,7 @@ final class Acquisition {
                 objects += 1 + record.get().headers().size();
             }
         }
-        memory.resize(bytes + objects * RECORD_OVERHEAD_BYTES);
+        memory.resize(bytes + objects * RecordLimits.OBJECT_BYTES);
         long prepaid = prepaidBytes;
         prepaidBytes = 0;
         if (throttle != null && !throttle.settle(prepaid, bytes)) {

@@ -4,6 +4,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.record.RecordLimits;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -102,7 +103,7 @@ final class LogSearch<T> {
             windowStart = Math.max(startOffset, Math.min(windowStart, batch.baseOffset()));
             bytes += RecordBatch.HEADER_SIZE;
             for (RecordCursor record = batch.cursor(); record.next(); ) {
-                bytes += record.sizeInBytes();
+                bytes += record.sizeInBytes() + RecordLimits.headerOverheadBytes(record.headerCount());
                 if (record.offset() >= windowStart && record.offset() < windowEnd) {
                     matcher.match(batch, record, windowMatches);
                 }

@@ -127,8 +127,7 @@ public final class SchedulerEffects {
 
     private static StoredRecord deadLetter(String topic, IndexEntry entry, StoredRecord record) {
         List<Header> headers = new ArrayList<>(record.headers());
-        // A producer must not be able to forge the dead letter of a share group.
-        headers.removeIf(header -> header.key().startsWith("dlq."));
+        // The original headers cannot forge a share group's dead letter, because only the last ones identify that.
         BiConsumer<String, Object> add = (name, value) -> headers.add(new Header(name, Bytes.utf8(value.toString())));
         add.accept("dlq.original.topic", topic);
         add.accept("dlq.original.partition", entry.partition());

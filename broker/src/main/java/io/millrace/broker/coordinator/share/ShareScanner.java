@@ -15,6 +15,7 @@ import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
@@ -97,7 +98,9 @@ final class ShareScanner {
                                 location,
                                 hash(topic, record.key()),
                                 record.timestampMillis(),
-                                InternalProducer.sizeOf(record))));
+                                InternalProducer.sizeOf(record)
+                                        + RecordLimits.headerOverheadBytes(
+                                                record.headers().size()))));
             }
         }
         onFilterFailures.accept(filter.failures());

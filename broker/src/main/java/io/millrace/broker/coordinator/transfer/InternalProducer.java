@@ -17,6 +17,7 @@ import io.millrace.partition.replica.produce.ContentHashes;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.List;
 import java.util.Optional;
@@ -61,7 +62,7 @@ public final class InternalProducer {
         this.topics = new TopicResolver(metadata);
         this.gateway = gateway;
         this.leaders = leaders;
-        this.messageBytesMax = messageBytesMax;
+        this.messageBytesMax = () -> Math.min(messageBytesMax.getAsInt(), RecordLimits.bytesMax(requestBytesMax));
         this.batchBytesMax = Math.max(requestBytesMax, WriteId.BATCH_BYTES_MAX) + EXTRA_BYTES;
         this.wallMillis = wallMillis;
     }

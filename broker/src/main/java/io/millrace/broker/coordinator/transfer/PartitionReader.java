@@ -15,6 +15,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
 import java.util.List;
@@ -213,6 +214,8 @@ return pool.usage();
                     continue;
                 }
                 bytes += cursor.sizeInBytes();
+                // A caller that names offsets has already counted their headers.
+                bytes += wanted == null ? RecordLimits.headerOverheadBytes(cursor.headerCount()) : 0;
                 if (records.size() >= recordsMax || (bytes > bytesMax && !records.isEmpty())) {
                     next = offset;
                     return false;

@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.transfer;
 
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.Optional;
 
@@ -12,6 +13,9 @@ public record TargetRules(int partitionCount, int messageBytesMax, boolean requi
         if (size > messageBytesMax) {
             return Optional.of("the message has " + size + " bytes; the target's limit is " + messageBytesMax
                     + " (max.message.bytes or millrace.max-message-size)");
+        } else if (message.headers().size() > RecordLimits.HEADERS_MAX) {
+            return Optional.of("the message has " + message.headers().size() + " headers; the limit is "
+                    + RecordLimits.HEADERS_MAX);
         } else if (requiresKey && message.key() == null) {
             return Optional.of("the message has no key, but the target's cleanup.policy includes compact");
         }

@@ -12,9 +12,13 @@ import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.TransactionMarker;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
+import java.lang.management.ManagementFactory;
 import java.util.Collections;
+import java.util.List;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class FetchResultTest {
     @Test
@@ -46,5 +50,27 @@ class FetchResultTest {
 
         assertThat(result.sizeBytes()).isLessThan(1_000);
         assertThat(result.heapBytes()).isGreaterThan(100 * 64);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 10_000})
+    void smallCompressedBatchDoesNotBecomeMillionsOfObjects(int headerCount) {
+        RecordBatchBuilder builder = new RecordBatchBuilder(3 << 20);
+        List<Header> headers = Collections.nCopies(headerCount, new Header("", null));
+        for (boolean fits = true; fits; ) {
+            fits = builder.tryAppend(42, null, null, headers);
+        }
+        LogSlice batch =
+                LogSlice.of(Payload.wrap(builder.build(Compression.ZSTD).toByteArray()));
+        var threads = (com.sun.management.ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+
+        FetchResult result =
+                FetchResult.of(new PartitionReply.Fetched(1, batch, 0, 1), FetchRequest.Format.RECORDS, 0, 3 << 20);
+
+        assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(32 << 20);
+        assertThat(result.heapBytes()).isLessThan(6 << 20);
+        FetchResponse response = result.response(new PartitionTarget("orders", 7, 0), OptionalInt.empty());
+        assertThat(response.getNextOffset()).isPositive().isEqualTo(response.getRecordsCount());
     }
 }

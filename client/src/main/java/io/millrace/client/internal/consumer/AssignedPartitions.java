@@ -139,8 +139,9 @@ final class AssignedPartitions {
     /** Takes up to the given number of prefetched records, in one round over the partitions. */
     List<ConsumerRecord> take(int recordsMax) {
         List<ConsumerRecord> records = new ArrayList<>();
+        long bytesLeft = FetchedBatches.DECODED_BYTES_MAX;
         for (PartitionFetcher fetcher : nextRound()) {
-            fetcher.take(records, recordsMax - records.size());
+            bytesLeft -= fetcher.take(records, recordsMax - records.size(), bytesLeft);
         }
         recordsConsumed.add(records.size());
         return records;

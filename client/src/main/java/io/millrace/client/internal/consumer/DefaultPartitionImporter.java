@@ -2,6 +2,7 @@ package io.millrace.client.internal.consumer;
 
 import com.google.protobuf.ByteString;
 import io.grpc.MethodDescriptor;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.IsolationLevel;
@@ -18,8 +19,7 @@ import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
+import java.util.Iterator;
 import java.util.List;
 
 /** The implementation of {@link PartitionImporter}. It sends one batch at a time, and reads it back if in doubt. */
@@ -58,11 +58,21 @@ public final class DefaultPartitionImporter implements PartitionImporter {
             lowest = record.offset() + 1;
         }
         checkOrder(lowest, nextOffset);
-        Deque<StoredRecord> remaining = new ArrayDeque<>(records);
+        int sent = 0;
+        int bytesMax = BATCH_BYTES;
         for (long base = fromOffset; base < nextOffset; ) {
-            RecordBatch batch = takeBatch(base, remaining, base + Math.min(nextOffset - base, Integer.MAX_VALUE));
-            send(batch);
-            base = batch.nextOffset();
+            long endMax = base + Math.min(nextOffset - base, Integer.MAX_VALUE);
+            RecordBatch batch = firstBatch(base, records.listIterator(sent), endMax, bytesMax);
+            try {
+                send(batch);
+                sent += batch.recordCount();
+                base = batch.nextOffset();
+            } catch (MillraceException e) {
+                if (e.errorCode() != ErrorCode.MESSAGE_TOO_LARGE || batch.recordCount() <= 1) {
+                    throw e;
+                }
+                bytesMax /= 2; // The broker's limits are below the defaults.
+            }
         }
     }
 
@@ -72,10 +82,10 @@ public final class DefaultPartitionImporter implements PartitionImporter {
         }
     }
 
-    private static RecordBatch takeBatch(long base, Deque<StoredRecord> remaining, long endMax) {
+    private static RecordBatch firstBatch(long base, Iterator<StoredRecord> remaining, long endMax, int bytesMax) {
         RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
         while (true) {
-            StoredRecord record = remaining.peek();
+            StoredRecord record = remaining.hasNext() ? remaining.next() : null;
             long offset = record == null ? endMax : Math.min(endMax, record.offset());
             builder.skipTo((int) (offset - base));
             if (record == null
@@ -83,12 +93,11 @@ public final class DefaultPartitionImporter implements PartitionImporter {
                     || (builder.recordCount() > 0
                             && builder.sizeWith(
                                             record.timestampMillis(), record.key(), record.value(), record.headers())
-                                    > BATCH_BYTES)) {
+                                    > bytesMax)) {
                 break;
             } else if (!builder.tryAppend(record.timestampMillis(), record.key(), record.value(), record.headers())) {
                 throw new IllegalArgumentException("The record at offset " + offset + " exceeds 2 GiB");
             }
-            remaining.remove();
         }
         byte[] bytes = builder.build(builder.recordCount() == 0 ? Compression.NONE : Compression.LZ4)
                 .toByteArray();

@@ -122,10 +122,15 @@ public final class DefaultPartitionReader implements PartitionReader {
     private FetchedRecords decode(long offset, FetchResponse response, IsolationLevel isolation) {
         FetchedBatches batches = new FetchedBatches(partition, offset, response.getRecordBatches());
         List<StoredRecord> records = new ArrayList<>();
+        long heapBytes = 0;
         for (RecordCursor record = batches.next(); record != null; record = batches.next()) {
             records.add(record.toRecord());
+            heapBytes += record.heapBytes();
+            if (heapBytes >= FetchedBatches.DECODED_BYTES_MAX) {
+                break;
+            }
         }
-        return new FetchedRecords(records, batches.endOffset(), rangeOf(response, isolation));
+        return new FetchedRecords(records, batches.nextOffset(), rangeOf(response, isolation));
     }
 
     static OffsetRange rangeOf(FetchResponse response, IsolationLevel isolation) {

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * at a time.
  */
 final class FetchedBatches {
+    /** The heap size of decoded records at which a fetch or poll returns. The fetched size does not bound it. */
+    static final int DECODED_BYTES_MAX = 32 << 20;
+
     private final TopicPartition partition;
     private final long fromOffset;
     private final int sizeBytes;

@@ -69,6 +69,7 @@ final class PartitionFetcher {
 
     private final ArrayDeque<FetchedBatches> buffered = new ArrayDeque<>();
     private long bufferedBytes;
+    private long lastTakenBytes;
 
     /** The unresolved start position. Null once it is resolved to {@link #position}. */
     private @Nullable StartPosition start;
@@ -204,17 +205,21 @@ final class PartitionFetcher {
         return current;
     }
 
-    /** Appends up to {@code max} buffered records to the list. */
-    void take(List<ConsumerRecord> records, int max) {
+    /** Appends buffered records to the list until one of the limits is reached. Returns their heap size. */
+    long take(List<ConsumerRecord> records, int max, long bytesMax) {
+        long bytes = 0;
         synchronized (this) {
-            int end = records.size() + max;
-            ConsumerRecord taken = records.size() < end ? takeIfActive() : null;
-            while (taken != null) {
+            for (int i = 0; i < max && bytes < bytesMax; i++) {
+                ConsumerRecord taken = takeIfActive();
+                if (taken == null) {
+                    break;
+                }
                 records.add(taken);
-                taken = records.size() < end ? takeIfActive() : null;
+                bytes += lastTakenBytes;
             }
         }
         maybeFetch();
+        return bytes;
     }
 
     /** Returns the next buffered record, or null if there is none. */
@@ -238,6 +243,7 @@ final class PartitionFetcher {
                 RecordCursor record = first.next();
                 position = Math.max(position, first.nextOffset());
                 if (record != null) {
+                    lastTakenBytes = record.heapBytes();
                     return new ConsumerRecord(
                             partition,
                             record.offset(),

@@ -83,7 +83,10 @@ public sealed interface ShareCommand {
         private static final int REASON_LENGTH_MAX = 256;
 
         public LeaseAction {
-            reason = reason.substring(0, Math.min(reason.length(), REASON_LENGTH_MAX));
+            if (reason.length() > REASON_LENGTH_MAX) { // Protobuf logs a stack trace for half of a surrogate pair.
+                boolean splitsPair = Character.isLowSurrogate(reason.charAt(REASON_LENGTH_MAX));
+                reason = reason.substring(0, REASON_LENGTH_MAX - (splitsPair ? 1 : 0));
+            }
         }
 
         public LeaseAction(PartitionKey partition, List<Long> offsets, Action action) {

@@ -53,6 +53,7 @@ final class ProduceHandler {
     }
 
     CompletionStage<ProduceResponseData> produce(ProduceRequestData data, KafkaRequest request) {
+        request.writes().startRequest();
         RequestContext caller = request.context(data.timeoutMs());
         Optional<TransactionalWrite> transaction = Optional.ofNullable(data.transactionalId())
                 .filter(id -> !id.isEmpty())
