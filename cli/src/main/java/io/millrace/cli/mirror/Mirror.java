@@ -3,6 +3,7 @@ package io.millrace.cli.mirror;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.PartitionImporter;
@@ -18,6 +19,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
@@ -46,6 +48,10 @@ final class Mirror implements AutoCloseable {
     private final Map<TopicPartition, Long> positions =
             new TreeMap<>(Comparator.comparing(TopicPartition::topic).thenComparing(TopicPartition::partition));
     private final Set<String> warnings = new HashSet<>();
+
+    /** The partitions that have stopped at a record that the target refuses, with the reasons. */
+    private final Map<TopicPartition, String> stopped = new ConcurrentHashMap<>();
+
     private long copiedRecords;
 
     Mirror(SourceCluster source, MillraceClient target, MirrorOptions options, Console console) {
@@ -83,6 +89,7 @@ final class Mirror implements AutoCloseable {
         topics.values().forEach(topic -> IntStream.range(0, topic.partitions())
                 .forEach(number -> added.add(new TopicPartition(topic.name(), number))));
         boolean removed = positions.keySet().retainAll(added);
+        stopped.keySet().retainAll(added);
         added.removeAll(positions.keySet());
         if (removed || !added.isEmpty()) {
             resume(added);
@@ -158,27 +165,43 @@ final class Mirror implements AutoCloseable {
     }
 
     private void write(Map<TopicPartition, SourceCluster.Chunk> chunks) {
+        chunks.keySet().removeAll(stopped.keySet()); // A new assignment ends their pause.
         List<CompletableFuture<?>> writes = new ArrayList<>();
         chunks.forEach((partition, chunk) -> {
-            long from = Objects.requireNonNull(positions.put(partition, chunk.nextOffset()));
-            copiedRecords += chunk.records().size();
-            writes.add(CompletableFuture.runAsync(
-                    () -> {
-                        try {
-                            importer(partition).append(from, chunk.records(), chunk.nextOffset());
-                        } catch (MillraceException e) {
-                            String hint = "base_offset".equals(e.metadata().get("field"))
-                                    ? ". Stop all other writers of the copy"
-                                    : "";
-                            throw e.isRetriable()
-                                    ? e
-                                    : new CliException("cannot copy " + partition + " from offset " + from + ": "
-                                            + e.getMessage() + hint);
-                        }
-                    },
-                    writers));
+            long from = positionOf(partition);
+            writes.add(CompletableFuture.runAsync(() -> append(partition, from, chunk), writers));
         });
         CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new)).join();
+        chunks.forEach((partition, chunk) -> {
+            if (!stopped.containsKey(partition)) {
+                positions.put(partition, chunk.nextOffset());
+                copiedRecords += chunk.records().size();
+            }
+        });
+        source.pause(stopped.keySet());
+        if (stopped.size() == positions.size()) {
+            checkNoneStopped();
+        }
+    }
+
+    private void append(TopicPartition partition, long from, SourceCluster.Chunk chunk) {
+        try {
+            importer(partition).append(from, chunk.records(), chunk.nextOffset());
+        } catch (MillraceException e) {
+            String problem = "cannot copy " + partition + " from offset " + from + ": " + e.getMessage();
+            if ("base_offset".equals(e.metadata().get("field"))) {
+                throw new CliException(problem + ". Stop all other writers of the copy");
+            } else if (e.errorCode() != ErrorCode.MESSAGE_TOO_LARGE && e.errorCode() != ErrorCode.INVALID_REQUEST) {
+                throw e.isRetriable() ? e : new CliException(problem);
+            }
+            stopped.put(partition, problem);
+        }
+    }
+
+    private void checkNoneStopped() {
+        if (!stopped.isEmpty()) {
+            throw new CliException(String.join("; ", stopped.values()));
+        }
     }
 
     /** Copies the offsets, but never beyond the copied records. */
@@ -206,6 +229,7 @@ final class Mirror implements AutoCloseable {
     }
 
     private void reportLag(Map<TopicPartition, Long> ends) {
+        console.warn(List.copyOf(stopped.values()));
         Map<TopicPartition, Long> lags = lags(ends);
         console.report(String.format(
                 Locale.ROOT,
@@ -222,13 +246,15 @@ final class Mirror implements AutoCloseable {
     /** Finishes the copy, or throws without marking any topic if it differs from the source. */
     void cutOver(Duration timeout) {
         Map<TopicPartition, Long> ends = source.highWatermarks(positions.keySet());
-        while (!lags(ends).isEmpty()) {
-            if (!copyFor(timeout, () -> lags(ends).isEmpty())) {
+        BooleanSupplier isDone = () -> stopped.keySet().containsAll(lags(ends).keySet());
+        while (!isDone.getAsBoolean()) {
+            if (!copyFor(timeout, isDone)) {
                 throw new CliException("cannot read to the end of " + lags(ends).keySet()
                         + ". The source has an open transaction, or is unavailable");
             }
             reportLag(ends);
         }
+        checkNoneStopped();
         checkSourceIsIdle(ends);
         Map<TopicPartition, Long> starts = source.startOffsets(positions.keySet());
         List<TopicPartition> different = positions.keySet().stream()

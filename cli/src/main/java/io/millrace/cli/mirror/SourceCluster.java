@@ -5,11 +5,14 @@ import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,6 +40,11 @@ import org.jspecify.annotations.Nullable;
 /** Read-only access to the source through Kafka's own client. It reads only committed records. Not thread-safe. */
 final class SourceCluster implements AutoCloseable {
     private static final Duration POLL_TIMEOUT = Duration.ofMillis(200);
+
+    /** Kafka's consumer limits only the number of decompressed records, so several small polls make one chunk. */
+    private static final int POLL_RECORDS = 64;
+
+    private static final int POLL_HEAP_BYTES = 16 << 20;
 
     /** These are copied even if they have Kafka's default, because Millrace's default may delete other records. */
     static final Set<String> RETENTION_SETTINGS = Set.of("cleanup.policy", "retention.ms", "retention.bytes");
@@ -67,7 +75,7 @@ final class SourceCluster implements AutoCloseable {
                 "request.timeout.ms",
                 millis,
                 "max.poll.records",
-                50_000,
+                POLL_RECORDS,
                 "fetch.max.bytes",
                 8 << 20,
                 "fetch.max.wait.ms",
@@ -165,18 +173,30 @@ final class SourceCluster implements AutoCloseable {
         positions.forEach(consumer::seek);
     }
 
+    /** Stops reading these partitions for as long as they stay assigned. */
+    void pause(Set<TopicPartition> partitions) {
+        consumer.pause(partitions);
+    }
+
     /** Returns a chunk for each partition that has advanced, even if only over markers or removed records. */
     Map<TopicPartition, Chunk> poll() {
-        var polled = consumer.poll(POLL_TIMEOUT);
         Map<TopicPartition, Chunk> chunks = new HashMap<>();
-        polled.nextOffsets()
-                .forEach((partition, next) -> chunks.put(
-                        partition,
-                        new Chunk(
-                                polled.records(partition).stream()
-                                        .map(SourceCluster::convert)
-                                        .toList(),
-                                next.offset())));
+        boolean hasMore = true;
+        for (long heapBytes = 0; hasMore && heapBytes < POLL_HEAP_BYTES; ) {
+            var polled = consumer.poll(chunks.isEmpty() ? POLL_TIMEOUT : Duration.ZERO);
+            hasMore = polled.count() >= POLL_RECORDS;
+            for (var next : polled.nextOffsets().entrySet()) {
+                Chunk earlier = chunks.get(next.getKey());
+                List<StoredRecord> records = earlier == null ? new ArrayList<>() : earlier.records();
+                for (var original : polled.records(next.getKey())) {
+                    StoredRecord record = convert(original);
+                    records.add(record);
+                    heapBytes += RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers())
+                            + (1L + record.headers().size()) * RecordLimits.OBJECT_BYTES;
+                }
+                chunks.put(next.getKey(), new Chunk(records, next.getValue().offset()));
+            }
+        }
         return chunks;
     }
 
