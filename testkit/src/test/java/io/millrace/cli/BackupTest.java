@@ -2,6 +2,7 @@ package io.millrace.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
@@ -15,6 +16,7 @@ import io.millrace.client.queue.QueueConsumer;
 import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.scheduler.HalfMessageProducer;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.testkit.EmbeddedCluster;
 import java.io.ByteArrayOutputStream;
@@ -161,10 +163,14 @@ class BackupTest {
         create();
         String afterBackup = schedule(from);
 
-        restore(1, "--replication-factor 9");
-        assertThat(cli(target, 0, "acl list")).contains("mallory").doesNotContain("alice");
+        assertThat(restore(1, "--replication-factor 9"))
+                .contains(
+                        "topic in, topic out failed",
+                        "kept the existing user admin",
+                        "kept the existing quota of User:bob");
+        assertThat(cli(target, 0, "acl list")).contains("mallory", "alice");
 
-        assertThat(restore(0, "")).contains("kept the existing user admin", "kept the existing quota of User:bob");
+        assertThat(restore(0, "")).contains("resuming");
 
         assertThat(cli(target, 0, "security list-revoked")).contains("abcd");
         for (String id : List.of(delayed, half)) {
@@ -243,7 +249,7 @@ class BackupTest {
     }
 
     @Test
-    void damageToAnyFileStopsTheRestoreBeforeItWrites() throws IOException {
+    void damageToAnyFileFailsTheRestoreUntilItIsRepaired() throws IOException {
         from.admin().createTopic("damaged", 1, 1);
         send(from, record("damaged", "a"));
         create();
@@ -276,6 +282,23 @@ class BackupTest {
             file.lock();
             assertThat(cli(source, 1, "backup create --to " + directory)).contains("is writing to");
         }
+    }
+
+    @Test
+    void onlyASuperUserImportsRecordsAboveTheLimits() {
+        to.admin().createTopic("imported", 1, 1);
+        to.security().createUser("eve", "her password");
+        cli(target, 0, "acl add --principal eve --operation all --topic imported");
+
+        var many = new StoredRecord(0, 1, null, null, Collections.nCopies(11_001, new Header("", null)));
+        var large = new StoredRecord(1, 1, null, Bytes.wrap(new byte[2_000_000]), List.of());
+
+        try (var eve = target.client(new Credentials.Password("eve", "her password"))) {
+            var importer = eve.importer("imported", 0);
+            assertThatThrownBy(() -> importer.append(0, List.of(many), 2)).hasMessageContaining("11001 headers");
+            assertThatThrownBy(() -> importer.append(0, List.of(large), 2)).hasMessageContaining("too large");
+        }
+        to.importer("imported", 0).append(0, List.of(many, large), 2);
     }
 
     private static String schedule(MillraceClient client) {

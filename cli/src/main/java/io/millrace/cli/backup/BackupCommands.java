@@ -20,6 +20,7 @@ import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -239,16 +240,18 @@ public final class BackupCommands extends CommandGroup {
         void transfer(MillraceClient client, TransferProgress progress) {
             var options = new RestoreRun.Options(
                     names.isEmpty(), names.isEmpty() && !skipSecurity, untilMillis, replicationFactor, applyRetention);
-            RestoreRun restore = new RestoreRun(client, source.directory(), console, progress, options);
+
             try {
                 RestorePoint point = source.open(console);
                 List<SavedTopic> topics = names.isEmpty()
                         ? point.topics()
                         : names.stream().map(name -> find(point, name)).toList();
+                String identity = List.of(
+                                point.startedMillis(), point.state().sha256(), new TreeSet<>(names), untilMillis)
+                        .toString();
+                RestoreRun restore = new RestoreRun(
+                        client, source.directory(), console, progress, options, new RestoreJournal(client, identity));
                 restore.check(topics, point.state());
-                for (SavedTopic topic : topics) {
-                    source.verify(topic);
-                }
                 if (until != null) {
                     console.warn(
                             List.of(

@@ -16,20 +16,24 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.AclBinding;
 import io.millrace.protocol.v1.StateEntry;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.TreeMap;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * One run of {@code backup restore}. It checks for conflicts, imports all logs, and then imports the state, because
  * routes and scheduled messages write to the logs. It writes only to topics that it has created.
+ *
+ * <p>A failure affects only its topic or piece of state. The next run skips the steps in the {@link RestoreJournal}.
  */
 final class RestoreRun {
     /** The settings that keep a topic from dropping records during the import. */
@@ -47,6 +51,10 @@ final class RestoreRun {
     record Options(
             boolean allTopics, boolean security, long untilMillis, int replicationFactor, boolean applyRetention) {}
 
+    private interface Step {
+        void run() throws IOException;
+    }
+
     private final MillraceClient client;
     private final Admin admin;
     private final BackupDirectory directory;
@@ -55,26 +63,43 @@ final class RestoreRun {
     private final Options options;
     private final Map<TopicPartition, Long> ends = new HashMap<>();
     private final Set<String> warned = new HashSet<>();
+    private final RestoreJournal journal;
+    private final Map<String, UUID> existingTopics = new HashMap<>();
+    private final Map<String, RouteDescription> existingRoutes = new HashMap<>();
+    private final Set<String> activeGroups = new HashSet<>();
+
+    /** The first problem of each subject, such as "topic orders". */
+    private final Map<String, String> failures = new TreeMap<>();
 
     RestoreRun(
             MillraceClient client,
             BackupDirectory directory,
             Console console,
             TransferProgress progress,
-            Options options) {
+            Options options,
+            RestoreJournal journal) {
         this.client = client;
         this.admin = client.admin();
         this.directory = directory;
         this.console = console;
         this.progress = progress;
         this.options = options;
+        this.journal = journal;
     }
 
     /** Fails if the restore would conflict with what the cluster has. Changes nothing. */
     void check(List<SavedTopic> topics, StoredFile state) throws IOException {
-        Set<String> existing = new TreeSet<>();
-        admin.listTopics(false).forEach(topic -> existing.add(topic.name()));
-        existing.retainAll(topics.stream().map(SavedTopic::name).collect(Collectors.toSet()));
+        admin.listTopics(false).forEach(topic -> existingTopics.put(topic.name(), topic.uuid()));
+        boolean resumes = existingTopics.containsKey(journal.topic());
+        if (resumes) {
+            journal.load();
+            console.report("resuming an earlier restore\n");
+        }
+        List<String> existing = topics.stream()
+                .map(SavedTopic::name)
+                .filter(name -> existingTopics.containsKey(name)
+                        && journal.result(step("create", name)).isEmpty())
+                .toList();
         refuseIf(
                 !existing.isEmpty(),
                 "these topics already exist: " + String.join(", ", existing)
@@ -86,22 +111,26 @@ final class RestoreRun {
                         topic.partitions().get(number).end());
             }
         }
-        Set<String> routes =
-                client.routes().list().stream().map(RouteDescription::name).collect(Collectors.toSet());
-        Set<String> active = admin.listGroups().stream()
+        client.routes().list().forEach(route -> existingRoutes.put(route.name(), route));
+        admin.listGroups().stream()
                 .filter(group -> group.members() > 0)
-                .map(group -> group.groupId())
-                .collect(Collectors.toSet());
+                .forEach(group -> activeGroups.add(group.groupId()));
         boolean secure = hasSecurity();
         forEachEntry(state, entry -> {
-            String route = entry.getRoute().getName();
-            String group = entry.getOffsets().getGroup();
-            refuseIf(routes.contains(route), "route " + route + " already exists; delete it");
-            refuseIf(active.contains(group), "group " + group + " has members; stop them");
+            conflict(entry).ifPresent(problem -> refuseIf(!resumes, problem));
             refuseIf(
                     !secure && (entry.hasUser() || entry.hasAcls()),
                     "the backup has users or ACLs, but the cluster has no security; enable it, or use --skip-security");
         });
+    }
+
+    private Optional<String> conflict(StateEntry entry) {
+        if (existingRoutes.containsKey(entry.getRoute().getName())) {
+            return Optional.of(subject(entry) + " already exists; delete it");
+        }
+        return activeGroups.contains(entry.getOffsets().getGroup())
+                ? Optional.of(subject(entry) + " has members; stop them")
+                : Optional.empty();
     }
 
     private boolean hasSecurity() {
@@ -127,27 +156,96 @@ final class RestoreRun {
                 .filter(broker -> !broker.draining())
                 .count();
         forEachEntry(state, this::importDenyRules);
-        List<String> created = new ArrayList<>();
-        try {
-            for (SavedTopic topic : topics) {
-                create(
-                        topic,
-                        options.replicationFactor() > 0
-                                ? options.replicationFactor()
-                                : Math.min(brokers, topic.replicationFactor()));
-                created.add(topic.name());
-            }
-            for (SavedTopic topic : topics) {
-                importLogs(topic);
-            }
-            forEachEntry(state, this::importEntry);
-        } catch (IOException | RuntimeException e) {
-            if (!created.isEmpty()) {
-                warn("the restore is incomplete. Before you repeat it, delete these topics and their routes: "
-                        + String.join(", ", created));
-            }
-            throw e;
+        if (!existingTopics.containsKey(journal.topic())) {
+            admin.createTopic(journal.topic(), 1, Math.min(brokers, 3), IMPORT_SETTINGS);
         }
+        for (SavedTopic topic : topics) {
+            int replicas = options.replicationFactor() > 0
+                    ? options.replicationFactor()
+                    : Math.min(brokers, topic.replicationFactor());
+            if (!existingTopics.containsKey(topic.name())) {
+                attempt("topic " + topic.name(), () -> create(topic, replicas));
+            }
+        }
+        for (SavedTopic topic : topics) {
+            if (!hasFailed(topic.name())) {
+                attempt("topic " + topic.name(), () -> importTopic(topic));
+            }
+        }
+        // The state of a topic also waits for its dead-letter topic, because it would write there.
+        ends.keySet().removeIf(partition -> hasFailed(partition.topic()) || hasFailed(partition.topic() + ".dlq"));
+        forEachEntry(state, entry -> splitOffsets(entry).forEach(this::importOnce));
+        if (!failures.isEmpty()) {
+            failures.forEach((subject, problem) -> warn("cannot restore " + subject + ": " + problem));
+            throw new CliException("the restore is incomplete: " + Text.printable(String.join(", ", failures.keySet()))
+                    + " failed. Fix the causes, and repeat the command to resume");
+        }
+        admin.deleteTopic(journal.topic());
+    }
+
+    private void attempt(String subject, Step step) {
+        try {
+            step.run();
+        } catch (IOException | CliException | MillraceException e) {
+            failures.putIfAbsent(subject, e instanceof IOException ? e.toString() : String.valueOf(e.getMessage()));
+            journal.put("failed", subject); // This ends the run if the whole cluster is unavailable.
+        }
+    }
+
+    private boolean hasFailed(String topic) {
+        return failures.containsKey("topic " + topic);
+    }
+
+    /** Names a step by the topic's UUID, so that it is repeated after the operator has deleted the topic. */
+    private String step(String action, String topic) {
+        return action + " " + existingTopics.get(topic);
+    }
+
+    /** Separates the topics of a group, so that resuming one topic does not rewind the others. */
+    private static Stream<StateEntry> splitOffsets(StateEntry entry) {
+        if (!entry.hasOffsets()) {
+            return Stream.of(entry);
+        }
+        var byTopic = entry.getOffsets().getOffsetsList().stream().collect(Collectors.groupingBy(it -> it.getTopic()));
+        return byTopic.values().stream()
+                .map(offsets -> entry.getOffsets().toBuilder().clearOffsets().addAllOffsets(offsets))
+                .map(commit -> StateEntry.newBuilder().setOffsets(commit).build());
+    }
+
+    private void importOnce(StateEntry entry) {
+        if (entry.hasShareGroup() && failures.containsKey(subject(entry))) {
+            return; // Its cursors would pass the messages that are missing.
+        }
+        String name = Stream.of(
+                        entry.getOffsets().getOffsetsList().stream().map(it -> it.getTopic()),
+                        entry.getShareGroup().getCursorsList().stream().map(it -> it.getTopic()),
+                        entry.getShareGroup().getMessagesList().stream().map(it -> it.getTopic()),
+                        Stream.of(
+                                entry.getRoute().getSourceTopic(),
+                                entry.getRoute().getTargetTopic()),
+                        Stream.of(entry.getScheduled().getTopic()))
+                .flatMap(topics -> topics)
+                .distinct()
+                .reduce(RestoreJournal.hash(Bytes.wrap(entry.toByteArray())), this::step);
+        attempt(
+                subject(entry),
+                () -> journal.once(RestoreJournal.hash(Bytes.utf8(name)), () -> {
+                    if (!isExistingRoute(entry)) {
+                        conflict(entry).ifPresent(problem -> {
+                            throw new CliException(problem);
+                        });
+                        importEntry(entry);
+                    }
+                }));
+    }
+
+    /** Returns whether an earlier run has created the route just before it was killed. */
+    private boolean isExistingRoute(StateEntry entry) {
+        RouteDescription route = existingRoutes.get(entry.getRoute().getName());
+        return route != null
+                && route.state() != RouteDescription.State.FAILED
+                && route.sourceTopic().equals(entry.getRoute().getSourceTopic())
+                && route.targetTopic().equals(entry.getRoute().getTargetTopic());
     }
 
     /** These precede the records, which the cluster's own ALLOW rules would otherwise expose during the restore. */
@@ -173,23 +271,33 @@ final class RestoreRun {
             settings.put("min.insync.replicas", Integer.toString(replicas));
             warn("topic " + topic.name() + " gets min.insync.replicas=" + replicas);
         }
-        admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings);
+        existingTopics.put(
+                topic.name(),
+                admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings)
+                        .uuid());
+        journal.put(step("create", topic.name()), "");
     }
 
-    private void importLogs(SavedTopic topic) throws IOException {
+    private void importTopic(SavedTopic topic) throws IOException {
         long oldestMillis = Long.MAX_VALUE;
         for (int number = 0; number < topic.partitions().size(); number++) {
             TopicPartition partition = new TopicPartition(topic.name(), number);
             SavedLog log = topic.partitions().get(number);
-            PartitionRestore restore = new PartitionRestore(client, partition, log, progress);
-            long end = restore.run(directory, options.untilMillis());
+            String step = step("import " + number, topic.name());
+            if (journal.result(step).isEmpty()) {
+                PartitionRestore restore = new PartitionRestore(client, partition, log, progress, this::warn);
+                journal.put(step, restore.run(directory, options.untilMillis()) + " " + restore.oldestMillis());
+            }
+            String[] endAndOldest = journal.result(step).orElseThrow().split(" ", 2);
+            long end = Long.parseLong(endAndOldest[0]);
             ends.put(partition, end);
-            oldestMillis = Math.min(oldestMillis, restore.oldestMillis());
+            oldestMillis = Math.min(oldestMillis, Long.parseLong(endAndOldest[1]));
             if (topic.isCompacted() && end < log.end()) {
                 warn("topic " + topic.name() + " is compacted, so it may lack keys that were changed after --until");
             }
         }
-        restoreSettings(topic, oldestMillis);
+        long oldestOfAll = oldestMillis;
+        journal.once(step("configure", topic.name()), () -> restoreSettings(topic, oldestOfAll));
     }
 
     private void restoreSettings(SavedTopic topic, long oldestMillis) {
@@ -236,15 +344,20 @@ final class RestoreRun {
 
     private void importEntry(StateEntry entry) {
         if (!client.backups().importState(Bytes.wrap(entry.toByteArray()))) {
-            warn("kept the existing "
-                    + switch (entry.getTypeCase()) {
-                        case USER -> "user " + entry.getUser().getName();
-                        case QUOTA -> "quota of " + entry.getQuota().getPrincipal();
-                        default ->
-                            "settings or positions of share group "
-                                    + entry.getShareGroup().getGroup();
-                    });
+            warn("kept the existing " + (entry.hasShareGroup() ? "settings or positions of " : "") + subject(entry));
         }
+    }
+
+    private static String subject(StateEntry entry) {
+        return switch (entry.getTypeCase()) {
+            case OFFSETS -> "group " + entry.getOffsets().getGroup();
+            case SHARE_GROUP -> "share group " + entry.getShareGroup().getGroup();
+            case ROUTE -> "route " + entry.getRoute().getName();
+            case SCHEDULED -> "scheduled messages of " + entry.getScheduled().getTopic();
+            case USER -> "user " + entry.getUser().getName();
+            case QUOTA -> "quota of " + entry.getQuota().getPrincipal();
+            default -> "access rules";
+        };
     }
 
     private void warn(String warning) {
