@@ -88,25 +88,23 @@ final class ShareScanner {
         FilterScan filter = RecordFilter.compile(scan.filter()).scan();
         List<ShareCommand.ScannedMessage> messages = new ArrayList<>();
         long next = read.nextOffset();
+        long selectedBytes = 0;
         for (StoredRecord record : read.records()) {
             if (filter.isExhausted()) {
                 next = record.offset();
                 break;
             } else if (filter.test(record) == RecordFilter.Result.MATCH) {
-                locate(scan, topic, record)
-                        .ifPresent(location -> messages.add(new ShareCommand.ScannedMessage(
-                                location,
-                                hash(topic, record.key()),
-                                record.timestampMillis(),
-                                InternalProducer.sizeOf(record)
-                                        + RecordLimits.headerOverheadBytes(
-                                                record.headers().size()))));
+                Optional<MessageLocation> location = locate(scan, topic, record);
+                if (location.isPresent()) {
+                    int size = InternalProducer.sizeOf(record);
+                    selectedBytes += size - RecordBatch.HEADER_SIZE;
+                    size += RecordLimits.headerOverheadBytes(record.headers().size());
+                    messages.add(new ShareCommand.ScannedMessage(
+                            location.get(), hash(topic, record.key()), record.timestampMillis(), size));
+                }
             }
         }
         onFilterFailures.accept(filter.failures());
-        long selectedBytes = messages.stream()
-                .mapToLong(it -> it.sizeBytes() - RecordBatch.HEADER_SIZE)
-                .sum();
         access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
         return new ShareCommand.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
     }
