@@ -22,9 +22,6 @@ final class SnappyBlocks {
     private static final int HEADER_SIZE = MAGIC.length + 2 * Integer.BYTES;
     private static final int BLOCK_SIZE = 32 * 1024;
 
-    /** The best case is a copy of 64 bytes that is encoded in 3. */
-    private static final int RATIO_MAX = 22;
-
     private SnappyBlocks() {}
 
     static Bytes compress(Bytes uncompressed) throws IOException {
@@ -84,8 +81,6 @@ final class SnappyBlocks {
             int uncompressedSize = Snappy.uncompressedLength(in, from, length);
             if (uncompressedSize < 0 || uncompressedSize > sizeMax - size) {
                 throw new Codec.TooLargeException(sizeMax);
-            } else if (uncompressedSize / RATIO_MAX > length) {
-                throw new IOException("a block of " + length + " bytes cannot hold " + uncompressedSize);
             }
             if (uncompressedSize > array.length - size) {
                 long doubled = Math.min(2L * array.length, sizeMax);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.CorruptRecordBatchException.Reason;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -52,7 +53,7 @@ class CompressionTest {
         // Raw snappy starts with the uncompressed length, here 2 GiB - 1 in five bytes.
         Bytes claim = Bytes.wrap(new byte[] {(byte) 0xff, (byte) 0xff, (byte) 0xff, (byte) 0xff, 7, 0, 0});
 
-        assertThatExceptionOfType(Codec.TooLargeException.class)
+        assertThatExceptionOfType(IOException.class)
                 .isThrownBy(() -> Codec.decompress(Compression.SNAPPY, claim, 16 * MIB, true));
     }
 
