@@ -256,6 +256,8 @@ final class RestoreRun {
                 .forEach(rule -> denials.getAclsBuilder().addAcls(rule));
         if (denials.hasAcls()) {
             importEntry(denials.build());
+        } else if (entry.hasRevocation()) {
+            importEntry(entry);
         }
     }
 
