@@ -1,6 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.SupervisorStrategy;
@@ -10,6 +9,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.singleton.ClusterSingletonManager;
 import akka.cluster.singleton.ClusterSingletonManagerSettings;
 import io.millrace.controller.api.ControllerCommand;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import java.time.Duration;
 import java.util.Optional;
 

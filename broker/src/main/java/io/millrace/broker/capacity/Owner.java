@@ -34,8 +34,8 @@ public record Owner(String principal, boolean exempt) {
         return principal.isEmpty() || caller.principal.isEmpty() || principal.equals(caller.principal);
     }
 
-/** Returns the principal, or the given name if there is none. */
-public String principalOr(String name) {
-return principal.isEmpty() ? name : principal;
-}
+    /** Returns the principal, or the given name if there is none. */
+    public String principalOr(String name) {
+        return principal.isEmpty() ? name : principal;
+    }
 }

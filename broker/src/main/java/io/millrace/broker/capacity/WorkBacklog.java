@@ -1,18 +1,19 @@
 package io.millrace.broker.capacity;
 
 import io.millrace.partition.dispatch.Tenant;
+
 /**
  * The limit on the work that waits for a pool of threads. Each tenant has a fair share, which it may exceed by one task,
  * so that a task of any size can start. Thread-safe.
  */
 public final class WorkBacklog {
     private final Capacity capacity;
-private final long limit;
+    private final long limit;
 
     /** @param name the metric label */
     public WorkBacklog(String name, long limit) {
         this.capacity = new Capacity(name, limit);
-this.limit = limit;
+        this.limit = limit;
     }
 
     /** Counts a task, unless its tenant has used up its share. */
@@ -29,10 +30,10 @@ this.limit = limit;
     }
 
     public long limit() {
-return limit;
-}
+        return limit;
+    }
 
-public CapacityUsage usage() {
+    public CapacityUsage usage() {
         return capacity.usage();
     }
 

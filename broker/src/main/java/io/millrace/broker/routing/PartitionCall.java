@@ -1,13 +1,13 @@
 package io.millrace.broker.routing;
 
-import io.millrace.partition.dispatch.Tenant;
-import java.util.concurrent.Executor;
 import akka.actor.typed.ActorRef;
 import io.millrace.broker.error.ApiError;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 
 /**
  * A request in flight. Its response is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched},
@@ -16,9 +16,9 @@ import java.util.concurrent.CompletionStage;
  */
 public final class PartitionCall {
 
-private final Tenant tenant = Tenant.current();
-private final Executor executor;
-private final PartitionTarget target;
+    private final Tenant tenant = Tenant.current();
+    private final Executor executor;
+    private final PartitionTarget target;
     private final PartitionRequest request;
     private final long deadlineMillis;
     private final OptionalInt requiredLeader;
@@ -31,8 +31,9 @@ private final PartitionTarget target;
             PartitionRequest request,
             long deadlineMillis,
             OptionalInt requiredLeader,
-            ActorRef<RequestRouter.Command> router, Executor executor) {
-this.executor = executor;
+            ActorRef<RequestRouter.Command> router,
+            Executor executor) {
+        this.executor = executor;
         this.target = target;
         this.request = request;
         this.deadlineMillis = deadlineMillis;
@@ -41,7 +42,7 @@ this.executor = executor;
     }
 
     /** Returns the response. Dependent stages run as the tenant that sent the request. */
-public CompletionStage<PartitionReply> response() {
+    public CompletionStage<PartitionReply> response() {
         return response;
     }
 
@@ -91,21 +92,20 @@ public CompletionStage<PartitionReply> response() {
         return cancelled;
     }
 
-void succeed(PartitionReply reply) {
-resume(() -> response.complete(reply));
-}
+    void succeed(PartitionReply reply) {
+        resume(() -> response.complete(reply));
+    }
 
     void fail(ApiError error) {
         resume(() -> response.completeExceptionally(error.asException()));
     }
 
-
-/** A coordinator's reply can take long to decode, and a router shares its threads with Raft. */
-private void resume(Runnable completion) {
-    if (request instanceof PartitionRequest.Coordinate) {
-        tenant.on(executor).execute(completion);
-    } else {
-        tenant.run(completion);
+    /** A coordinator's reply can take long to decode, and a router shares its threads with Raft. */
+    private void resume(Runnable completion) {
+        if (request instanceof PartitionRequest.Coordinate) {
+            tenant.on(executor).execute(completion);
+        } else {
+            tenant.run(completion);
+        }
     }
-}
 }

@@ -1,19 +1,20 @@
 package io.millrace.cluster.attack;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import java.util.concurrent.TimeUnit;
-import io.millrace.client.queue.QueueMessage;
-import io.millrace.client.queue.QueueConsumer;
-import io.millrace.client.producer.ProducerSettings;
-import io.millrace.cluster.ProcessCluster;
+
 import io.millrace.client.MillraceClient;
-import java.util.List;
-import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
-import io.millrace.protocol.Bytes;
-import java.util.concurrent.atomic.AtomicLong;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.queue.QueueConsumer;
+import io.millrace.client.queue.QueueMessage;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.Bytes;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** A well-behaved tenant that keeps producing, scheduling, consuming a queue and probing, until any of them fails. */
 final class Bystander implements AutoCloseable {
@@ -45,8 +46,11 @@ final class Bystander implements AutoCloseable {
                     assertThat(received).as("bob's next message").hasSize(1);
                     received.get(0).ack().join();
                 }
-                assertThat(cluster.get(1, "/alive").map(response -> response.statusCode())).as("/alive").contains(200);
-                longestRoundMillis.accumulateAndGet(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos), Math::max);
+                assertThat(cluster.get(1, "/alive").map(response -> response.statusCode()))
+                        .as("/alive")
+                        .contains(200);
+                longestRoundMillis.accumulateAndGet(
+                        TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos), Math::max);
                 rounds.incrementAndGet();
             }
         }

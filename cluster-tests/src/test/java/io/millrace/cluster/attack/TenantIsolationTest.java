@@ -1,59 +1,59 @@
 package io.millrace.cluster.attack;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.assertThat;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Tag;
-import java.util.stream.Stream;
-import io.millrace.protocol.record.RecordBatchBuilder;
-import io.millrace.cluster.ProcessCluster;
-import java.nio.file.Path;
-import java.util.OptionalLong;
-import java.util.OptionalInt;
-import java.util.Optional;
-import io.millrace.client.common.MillraceException;
-import io.millrace.client.MillraceClient;
-import java.util.Map;
-import java.util.function.LongSupplier;
-import java.util.List;
-import java.util.stream.IntStream;
-import java.util.function.IntConsumer;
-import java.net.InetAddress;
-import java.io.IOException;
-import io.millrace.client.consumer.FetchOptions;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ExecutorService;
-import java.time.Duration;
-import io.millrace.client.common.Credentials;
-import java.util.concurrent.Callable;
-import io.millrace.protocol.Bytes;
-import java.nio.ByteBuffer;
-import org.junit.jupiter.api.BeforeAll;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.Arrays;
-import java.util.ArrayList;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.AfterAll;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.RouteDescription;
+import io.millrace.client.common.Credentials;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.cluster.ProcessCluster;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Principal;
 import io.millrace.protocol.security.Quota;
 import io.millrace.protocol.security.Resource;
-import java.util.zip.CRC32C;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntConsumer;
+import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 import org.apache.kafka.common.protocol.Errors;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Attacks by valid users on one secure broker with a 1 GiB heap. Each user has all rights on its own name prefix. A
@@ -120,7 +120,8 @@ class TenantIsolationTest {
         eve.admin().createTopic("eve.tiny", 1, 1);
         RecordBatchBuilder batch = new RecordBatchBuilder(16 << 20);
         IntStream.range(0, 1_000_000).forEach(i -> batch.tryAppend(1, null, null, List.of()));
-        ByteBuffer body = produceRequest("eve.tiny", batch.build(Compression.ZSTD).toByteArray());
+        ByteBuffer body =
+                produceRequest("eve.tiny", batch.build(Compression.ZSTD).toByteArray());
 
         flood(32, () -> kafkaCall("eve", body));
     }
@@ -131,25 +132,30 @@ class TenantIsolationTest {
         long now = System.currentTimeMillis();
         RecordBatchBuilder batch = new RecordBatchBuilder(16 << 20);
         IntStream.range(0, 16).forEach(i -> batch.tryAppend(now + i, null, Bytes.wrap(new byte[1_000_000]), List.of()));
-        assertThat(produce("eve.search", batch.build(Compression.GZIP).toByteArray())).isZero();
+        assertThat(produce("eve.search", batch.build(Compression.GZIP).toByteArray()))
+                .isZero();
         PartitionReader reader = eve.reader("eve.search", 0);
 
         flood(100, () -> assertThat(reader.offsetForTimestamp(now + 15).join()).hasValue(15));
-        flood(32, () -> reader.fetch(15, FetchOptions.DEFAULT.withFilter("key == null")).join());
+        flood(32, () -> reader.fetch(15, FetchOptions.DEFAULT.withFilter("key == null"))
+                .join());
     }
 
     @Test
     void routesWithCostlyFilters() {
         eve.admin().createTopic("eve.letters", 4, 1);
         eve.admin().createTopic("eve.matches", 1, 1);
-        IntStream.range(0, 50).forEach(i -> eve.routes().create("eve.filter" + i, "eve.letters", "eve.matches", COSTLY_FILTER));
+        IntStream.range(0, 50)
+                .forEach(i -> eve.routes().create("eve.filter" + i, "eve.letters", "eve.matches", COSTLY_FILTER));
         try (Producer producer = eve.newProducer()) {
             for (int i = 0; i < 2_000; i++) {
-                var unused = producer.send(ProducerRecord.of("eve.letters", Bytes.utf8("ж".repeat(2_500)), Bytes.EMPTY).withPartition(i % 4));
+                var unused = producer.send(ProducerRecord.of("eve.letters", Bytes.utf8("ж".repeat(2_500)), Bytes.EMPTY)
+                        .withPartition(i % 4));
             }
         }
 
-        ProcessCluster.await("the filters run", () -> eve.routes().list().stream().anyMatch(route -> route.lag() > 0));
+        ProcessCluster.await(
+                "the filters run", () -> eve.routes().list().stream().anyMatch(route -> route.lag() > 0));
         bystander.awaitRounds(ROUNDS);
         assertThat(eve.routes().list()).anyMatch(route -> route.lag() > 0);
     }
@@ -176,7 +182,8 @@ class TenantIsolationTest {
         PartitionReader letters = eve.reader("eve.secret.dlq", 0);
         letters.fetch(0).join();
 
-        admin.security().createAcls(List.of(Acl.deny(Principal.user("eve"), Operation.ALL, Resource.topic("eve.secret"))));
+        admin.security()
+                .createAcls(List.of(Acl.deny(Principal.user("eve"), Operation.ALL, Resource.topic("eve.secret"))));
 
         assertThatThrownBy(letters.fetch(0)::join).hasMessageContaining("'eve.secret'");
     }
@@ -184,30 +191,42 @@ class TenantIsolationTest {
     @Test
     void chainedRoutesUnderAQuota() {
         MillraceClient mallory = newUser("mallory");
-        admin.security().alterQuota(Principal.user("mallory"), new Quota(OptionalLong.of(1_024), OptionalLong.empty(), OptionalInt.empty()));
+        admin.security()
+                .alterQuota(
+                        Principal.user("mallory"),
+                        new Quota(OptionalLong.of(1_024), OptionalLong.empty(), OptionalInt.empty()));
         IntStream.range(0, 5).forEach(i -> mallory.admin().createTopic("mallory." + i, 1, 1));
-        IntStream.range(0, 48).forEach(i -> mallory.routes().create("mallory.hop" + i, "mallory." + i % 4, "mallory." + (i % 4 + 1), ""));
-        LongSupplier copies = () -> mallory.routes().list().stream().mapToLong(RouteDescription::routedRecords).sum();
+        IntStream.range(0, 48).forEach(i -> mallory.routes()
+                .create("mallory.hop" + i, "mallory." + i % 4, "mallory." + (i % 4 + 1), ""));
+        LongSupplier copies = () -> mallory.routes().list().stream()
+                .mapToLong(RouteDescription::routedRecords)
+                .sum();
         long startNanos = System.nanoTime();
 
         mallory.newProducer().sendSync(ProducerRecord.of("mallory.0", Bytes.wrap(new byte[900])));
 
         ProcessCluster.await("the routes copy", () -> copies.getAsLong() >= 3);
         bystander.awaitRounds(ROUNDS);
-        assertThat(copies.getAsLong()).isLessThan(20 + 2 * TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNanos));
+        assertThat(copies.getAsLong())
+                .isLessThan(20 + 2 * TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startNanos));
     }
 
     @Test
     void takingEveryShareGroupAndRouteSlot() {
         MillraceClient greedy = newUser("greedy");
-        List.of("greedy.from", "greedy.to", "bob.from", "bob.to").forEach(topic -> admin.admin().createTopic(topic, 1, 1));
+        List.of("greedy.from", "greedy.to", "bob.from", "bob.to")
+                .forEach(topic -> admin.admin().createTopic(topic, 1, 1));
 
-        assertThat(successes(2_400, i -> greedy.queueAdmin().alterGroup("greedy." + i, Map.of("ttl.ms", "1")))).isBetween(900L, 1_000L);
-        assertThat(successes(100, i -> greedy.routes().create("greedy." + i, "greedy.from", "greedy.to", ""))).isEqualTo(50);
+        assertThat(successes(2_400, i -> greedy.queueAdmin().alterGroup("greedy." + i, Map.of("ttl.ms", "1"))))
+                .isBetween(900L, 1_000L);
+        assertThat(successes(100, i -> greedy.routes().create("greedy." + i, "greedy.from", "greedy.to", "")))
+                .isEqualTo(50);
 
         IntStream.range(0, 32).forEach(i -> bob.queueAdmin().alterGroup("bob." + i, Map.of("ttl.ms", "1")));
         bob.routes().create("bob.route", "bob.from", "bob.to", "");
-        ProcessCluster.await("health names the principal", () -> cluster.get(1, "/api/v1/health").filter(page -> page.body().contains("User:greedy")).isPresent());
+        ProcessCluster.await("health names the principal", () -> cluster.get(1, "/api/v1/health")
+                .filter(page -> page.body().contains("User:greedy"))
+                .isPresent());
     }
 
     @Test
@@ -223,36 +242,47 @@ class TenantIsolationTest {
 
     private MillraceClient newUser(String name) {
         admin.security().createUser(name, PASSWORD);
-        admin.security().createAcls(Stream.of(Resource.topic(name), Resource.group(name))
-                .map(prefix -> Acl.allow(Principal.user(name), Operation.ALL, prefix).prefixed()).toList());
-        MillraceClient client = cluster.clientBuilder().credentials(Credentials.password(name, PASSWORD))
-                .timeout(ProcessCluster.TIMEOUT).attemptTimeout(Duration.ofMinutes(1)).build();
+        admin.security()
+                .createAcls(Stream.of(Resource.topic(name), Resource.group(name))
+                        .map(prefix -> Acl.allow(Principal.user(name), Operation.ALL, prefix)
+                                .prefixed())
+                        .toList());
+        MillraceClient client = cluster.clientBuilder()
+                .credentials(Credentials.password(name, PASSWORD))
+                .timeout(ProcessCluster.TIMEOUT)
+                .attemptTimeout(Duration.ofMinutes(1))
+                .build();
         clients.add(client);
         return client;
     }
 
     private static long successes(int attempts, IntConsumer attempt) {
-        return IntStream.range(0, attempts).parallel().filter(i -> {
-            try {
-                attempt.accept(i);
-                return true;
-            } catch (MillraceException refused) {
-                return false;
-            }
-        }).count();
+        return IntStream.range(0, attempts)
+                .parallel()
+                .filter(i -> {
+                    try {
+                        attempt.accept(i);
+                        return true;
+                    } catch (MillraceException refused) {
+                        return false;
+                    }
+                })
+                .count();
     }
 
     /** Repeats a request on several threads, from before the bystander's rounds until after them. */
     private void flood(int threads, Callable<?> request) throws Exception {
         ExecutorService pool = Executors.newFixedThreadPool(threads);
         AtomicLong responses = new AtomicLong();
-        List<Future<Boolean>> attackers = IntStream.range(0, threads).mapToObj(i -> pool.submit(() -> {
-            while (!pool.isShutdown()) {
-                request.call();
-                responses.incrementAndGet();
-            }
-            return true;
-        })).toList();
+        List<Future<Boolean>> attackers = IntStream.range(0, threads)
+                .mapToObj(i -> pool.submit(() -> {
+                    while (!pool.isShutdown()) {
+                        request.call();
+                        responses.incrementAndGet();
+                    }
+                    return true;
+                }))
+                .toList();
         try {
             while (responses.get() < threads && attackers.stream().noneMatch(Future::isDone)) {
                 bystander.awaitRounds(1);
@@ -267,7 +297,9 @@ class TenantIsolationTest {
     }
 
     private RawConnection connect(int port) throws IOException {
-        return new RawConnection(cluster.sslContext(Optional.empty()).getSocketFactory().createSocket(InetAddress.getLoopbackAddress(), port));
+        return new RawConnection(cluster.sslContext(Optional.empty())
+                .getSocketFactory()
+                .createSocket(InetAddress.getLoopbackAddress(), port));
     }
 
     /** Sends a request on a new connection, and returns its response. */
@@ -284,20 +316,33 @@ class TenantIsolationTest {
 
     /** Returns the error code, which follows the correlation id, two array lengths, the topic and the partition. */
     private short produce(String topic, byte[] batch) throws IOException {
-        return kafkaCall("eve", produceRequest(topic, batch)).getShort(4 * Integer.BYTES + Short.BYTES + topic.length());
+        return kafkaCall("eve", produceRequest(topic, batch))
+                .getShort(4 * Integer.BYTES + Short.BYTES + topic.length());
     }
 
     private static ByteBuffer produceRequest(String topic, byte[] batch) {
-        return putString(produceRequest(batch.length).putInt(1), topic).putInt(1).putInt(0).putInt(batch.length).put(batch);
+        return putString(produceRequest(batch.length).putInt(1), topic)
+                .putInt(1)
+                .putInt(0)
+                .putInt(batch.length)
+                .put(batch);
     }
 
     /** Starts a request without a transactional id, with acks=all. */
     private static ByteBuffer produceRequest(int bytes) {
-        return kafkaRequest(PRODUCE, 7, bytes).putShort((short) -1).putShort((short) -1).putInt(30_000);
+        return kafkaRequest(PRODUCE, 7, bytes)
+                .putShort((short) -1)
+                .putShort((short) -1)
+                .putInt(30_000);
     }
 
     private static ByteBuffer kafkaRequest(short key, int version, int bytes) {
-        return putString(ByteBuffer.allocate(bytes + 200).putShort(key).putShort((short) version).putInt(1), "attacker");
+        return putString(
+                ByteBuffer.allocate(bytes + 200)
+                        .putShort(key)
+                        .putShort((short) version)
+                        .putInt(1),
+                "attacker");
     }
 
     private static ByteBuffer putString(ByteBuffer buffer, String text) {

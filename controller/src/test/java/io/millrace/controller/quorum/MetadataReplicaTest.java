@@ -1,6 +1,5 @@
 package io.millrace.controller.quorum;
 
-import java.util.concurrent.Executor;
 import static io.millrace.controller.Samples.register;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -50,6 +49,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
@@ -163,7 +163,8 @@ class MetadataReplicaTest {
         }
 
         @Override
-        public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex, Executor executor) {
+        public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(
+                long timestampMillis, long toIndex, Executor executor) {
             throw new UnsupportedOperationException();
         }
 

@@ -1,8 +1,9 @@
 package io.millrace.partition.dispatch;
 
-import java.util.concurrent.Executor;
-import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.ActorSystem;
+import akka.actor.typed.DispatcherSelector;
+import java.util.concurrent.Executor;
+
 /** The dispatchers for work whose cost a client controls. Raft, membership and the probes use none of them. */
 public final class ClientDispatchers {
 

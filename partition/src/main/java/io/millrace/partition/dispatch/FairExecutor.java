@@ -1,12 +1,12 @@
 package io.millrace.partition.dispatch;
 
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.ThreadFactory;
-import org.jspecify.annotations.Nullable;
-import java.util.concurrent.LinkedBlockingQueue;
-import io.netty.util.concurrent.DefaultThreadFactory;
 import akka.dispatch.Mailbox;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A thread pool that serves {@link Tenant tenants} in the order of a {@link FairQueue}. Idle threads end, so it needs no
@@ -24,7 +24,14 @@ public final class FairExecutor extends ThreadPoolExecutor {
     }
 
     FairExecutor(int threads, ThreadFactory factory) {
-        super(threads, threads, THREAD_IDLE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), factory, new DiscardPolicy());
+        super(
+                threads,
+                threads,
+                THREAD_IDLE_SECONDS,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                factory,
+                new DiscardPolicy());
         allowCoreThreadTimeOut(true);
         this.queue = new FairQueue<>(threads);
     }

@@ -1,11 +1,12 @@
 package io.millrace.partition.dispatch;
 
-import java.util.concurrent.ThreadFactory;
-import akka.dispatch.MonitorableThreadFactory;
-import akka.dispatch.ExecutorServiceFactory;
-import akka.dispatch.ExecutorServiceConfigurator;
 import akka.dispatch.DispatcherPrerequisites;
+import akka.dispatch.ExecutorServiceConfigurator;
+import akka.dispatch.ExecutorServiceFactory;
+import akka.dispatch.MonitorableThreadFactory;
 import com.typesafe.config.Config;
+import java.util.concurrent.ThreadFactory;
+
 /**
  * Akka configurator that runs a dispatcher on a {@link FairExecutor}. Name this class as the dispatcher's
  * {@code executor}. The pool size comes from the dispatcher's {@code fork-join-executor} section.

@@ -1,15 +1,16 @@
 package io.millrace.partition.dispatch;
 
-import java.util.TreeSet;
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
-import java.util.NavigableSet;
-import java.util.Map;
-import java.util.LinkedHashMap;
-import java.util.Iterator;
-import java.util.HashMap;
-import java.util.Comparator;
 import java.util.ArrayDeque;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The order in which the tasks of several tenants get a fixed number of threads. Pure, and not thread-safe. Callers
  * bound the number of tasks.
@@ -41,8 +42,9 @@ public final class FairQueue<T> {
 
     private final Map<Tenant, Account> active = new HashMap<>();
     private final Map<Tenant, Long> idleVirtualNanos = new LinkedHashMap<>();
-    private final NavigableSet<Account> waiting = new TreeSet<>(
-            Comparator.<Account>comparingLong(account -> account.virtualNanos).thenComparingLong(account -> account.id));
+    private final NavigableSet<Account> waiting =
+            new TreeSet<>(Comparator.<Account>comparingLong(account -> account.virtualNanos)
+                    .thenComparingLong(account -> account.id));
 
     private int freeThreads;
     private long virtualNanos;

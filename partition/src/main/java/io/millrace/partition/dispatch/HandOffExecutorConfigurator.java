@@ -28,7 +28,6 @@ public final class HandOffExecutorConfigurator extends ExecutorServiceConfigurat
         return () -> new HandOffExecutor(id, parallelism, blocks, exceptionHandler);
     }
 
-
     static int parallelismOf(Config dispatcher) {
         Config size = dispatcher.getConfig("fork-join-executor");
         int scaled = (int) Math.ceil(Runtime.getRuntime().availableProcessors() * size.getDouble("parallelism-factor"));

@@ -1,10 +1,10 @@
 package io.millrace.partition.dispatch;
 
-import java.util.function.Supplier;
-import java.nio.charset.StandardCharsets;
-import java.util.concurrent.Executor;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 
 /**
  * The party that pays for work on a {@link FairExecutor}, usually a principal (decision 062).

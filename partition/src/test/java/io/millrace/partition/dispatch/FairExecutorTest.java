@@ -1,19 +1,20 @@
 package io.millrace.partition.dispatch;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.Test;
-import akka.stream.Materializer;
-import java.util.stream.IntStream;
-import java.util.concurrent.Executor;
-import com.typesafe.config.ConfigFactory;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
+
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.stream.ActorAttributes;
+import akka.stream.Materializer;
 import akka.stream.javadsl.Keep;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
+import com.typesafe.config.ConfigFactory;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 @Timeout(120)
 class FairExecutorTest {
@@ -25,12 +26,20 @@ class FairExecutorTest {
         Executor executor = new FairExecutor("test", 4);
         CompletableFuture<Void> release = new CompletableFuture<>();
         var blocked = CompletableFuture.supplyAsync(
-                () -> IntStream.range(0, 100).mapToObj(i -> CompletableFuture.supplyAsync(() -> {
-                    release.join();
-                    return Tenant.current();
-                }, executor)).toList(), EVE.on(executor)).get();
+                        () -> IntStream.range(0, 100)
+                                .mapToObj(i -> CompletableFuture.supplyAsync(
+                                        () -> {
+                                            release.join();
+                                            return Tenant.current();
+                                        },
+                                        executor))
+                                .toList(),
+                        EVE.on(executor))
+                .get();
 
-        assertThat(CompletableFuture.supplyAsync(Tenant::current, BOB.on(executor)).get()).isEqualTo(BOB);
+        assertThat(CompletableFuture.supplyAsync(Tenant::current, BOB.on(executor))
+                        .get())
+                .isEqualTo(BOB);
 
         release.complete(null);
         assertThat(blocked).allMatch(task -> task.join().equals(EVE));
@@ -38,7 +47,8 @@ class FairExecutorTest {
 
     @Test
     void streamBelongsToTheTenantInItsName() throws Exception {
-        ActorTestKit kit = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
+        ActorTestKit kit = ActorTestKit.create(
+                ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
         try {
             CompletionStage<Tenant> seen = BOB.call(() -> Source.single(1)
                     .map(element -> Tenant.current())

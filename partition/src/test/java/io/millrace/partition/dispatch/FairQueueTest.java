@@ -1,13 +1,15 @@
 package io.millrace.partition.dispatch;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import org.junit.jupiter.api.Test;
-import java.util.Objects;
-import java.util.Map;
-import java.util.List;
-import java.util.stream.IntStream;
-import java.util.HashMap;
+
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
 class FairQueueTest {
     private static final Tenant EVE = new Tenant("eve");
     private static final Tenant BOB = new Tenant("bob");

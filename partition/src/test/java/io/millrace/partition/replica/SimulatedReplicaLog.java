@@ -73,7 +73,8 @@ public final class SimulatedReplicaLog implements ReplicaLog {
     }
 
     @Override
-    public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex, Executor executor) {
+    public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(
+            long timestampMillis, long toIndex, Executor executor) {
         return log.findTimestamp(timestampMillis, toIndex, executor);
     }
 

@@ -1,6 +1,5 @@
 package io.millrace.broker.api.fetch;
 
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.error.ApiError;
@@ -8,6 +7,7 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
@@ -120,8 +120,8 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 && failure.error() instanceof ApiError.Overloaded)) {
             return CompletableFuture.failedFuture(thrown);
         }
-        Executor later =
-                CompletableFuture.delayedExecutor(OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(backend.executor()));
+        Executor later = CompletableFuture.delayedExecutor(
+                OVERLOAD_WAIT_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(backend.executor()));
         return CompletableFuture.runAsync(() -> {}, later).thenCompose(due -> offsetsOnly(target));
     }
 

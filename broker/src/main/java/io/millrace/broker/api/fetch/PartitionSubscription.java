@@ -1,6 +1,5 @@
 package io.millrace.broker.api.fetch;
 
-import io.millrace.partition.dispatch.Tenant;
 import akka.NotUsed;
 import akka.japi.Pair;
 import akka.stream.javadsl.Source;
@@ -16,6 +15,7 @@ import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.security.Operation;
@@ -292,6 +292,10 @@ final class PartitionSubscription {
             return CompletableFuture.completedFuture(next);
         }
         return CompletableFuture.supplyAsync(
-                () -> next, CompletableFuture.delayedExecutor(RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS, Tenant.current().on(executor)));
+                () -> next,
+                CompletableFuture.delayedExecutor(
+                        RETRY_DELAY.toMillis(),
+                        TimeUnit.MILLISECONDS,
+                        Tenant.current().on(executor)));
     }
 }

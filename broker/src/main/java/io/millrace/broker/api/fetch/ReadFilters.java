@@ -1,18 +1,18 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.capacity.WorkBacklog;
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.dispatch.FairExecutor;
-import java.util.concurrent.Executor;
-import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.filter.FilterScan;
 import io.millrace.broker.filter.RecordFilter;
+import io.millrace.partition.dispatch.FairExecutor;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Supplier;
 
@@ -25,22 +25,22 @@ final class ReadFilters {
     private static final int WAITING_MAX = 4_096;
 
     private final LongAdder failures = new LongAdder();
-private final WorkBacklog waiting = new WorkBacklog("filtered_reads", WAITING_MAX);
-private final Executor threads = new FairExecutor("filter", THREADS);
-private final Executor executor = task -> {
-    Tenant tenant = Tenant.current();
-    if (!waiting.tryAdd(tenant, 1)) {
-        throw new ApiError.Overloaded("too many reads are waiting for their filters", 0).asException();
-    }
-    threads.execute(() -> {
-        waiting.remove(tenant, 1);
-        task.run();
-    });
-};
+    private final WorkBacklog waiting = new WorkBacklog("filtered_reads", WAITING_MAX);
+    private final Executor threads = new FairExecutor("filter", THREADS);
+    private final Executor executor = task -> {
+        Tenant tenant = Tenant.current();
+        if (!waiting.tryAdd(tenant, 1)) {
+            throw new ApiError.Overloaded("too many reads are waiting for their filters", 0).asException();
+        }
+        threads.execute(() -> {
+            waiting.remove(tenant, 1);
+            task.run();
+        });
+    };
 
-CapacityUsage usage() {
-return waiting.usage();
-}
+    CapacityUsage usage() {
+        return waiting.usage();
+    }
 
     long failures() {
         return failures.sum();

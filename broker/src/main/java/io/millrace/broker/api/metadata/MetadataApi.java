@@ -1,11 +1,11 @@
 package io.millrace.broker.api.metadata;
 
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import java.time.Duration;
@@ -144,8 +144,9 @@ public final class MetadataApi {
                 || elected.getAsBoolean()) {
             return CompletableFuture.completedFuture(null);
         }
-        Executor nextCheck = CompletableFuture.delayedExecutor(ELECTION_CHECK_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(executor));
-return CompletableFuture.runAsync(() -> {}, nextCheck)
+        Executor nextCheck = CompletableFuture.delayedExecutor(
+                ELECTION_CHECK_MILLIS, TimeUnit.MILLISECONDS, Tenant.current().on(executor));
+        return CompletableFuture.runAsync(() -> {}, nextCheck)
                 .thenCompose(due -> awaitElection(elected, deadlineNanos));
     }
 

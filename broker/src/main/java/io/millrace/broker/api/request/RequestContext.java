@@ -1,8 +1,8 @@
 package io.millrace.broker.api.request;
 
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.Session;
+import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.security.Principal;
 import java.util.OptionalLong;
 
@@ -28,15 +28,18 @@ public record RequestContext(Session session, ConnectionId connection, OptionalL
         return session.principal();
     }
 
-/** Returns who pays for the caller's work: its principal, its address until it has one, or its connection without security. */
-public Tenant tenant(Authenticator authenticator) {
-    if (!authenticator.isEnabled()) {
-        return new Tenant(connection.key());
+    /** Returns who pays for the caller's work: its principal, its address until it has one, or its connection without security. */
+    public Tenant tenant(Authenticator authenticator) {
+        if (!authenticator.isEnabled()) {
+            return new Tenant(connection.key());
+        }
+        return new Tenant(
+                principal().equals(Principal.ANONYMOUS)
+                        ? connection.remoteAddress().getHostString()
+                        : principal().toString());
     }
-    return new Tenant(principal().equals(Principal.ANONYMOUS) ? connection.remoteAddress().getHostString() : principal().toString());
-}
 
-public RequestContext withTimeoutMillis(long millis) {
+    public RequestContext withTimeoutMillis(long millis) {
         return new RequestContext(session, connection, OptionalLong.of(millis));
     }
 }

@@ -1,10 +1,11 @@
 package io.millrace.broker.coordinator.runtime;
 
 import io.millrace.broker.capacity.WorkBacklog;
-import java.util.concurrent.TimeUnit;
-import io.millrace.partition.dispatch.Tenant;
-import java.util.function.LongSupplier;
 import io.millrace.partition.dispatch.FairQueue;
+import io.millrace.partition.dispatch.Tenant;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
 /**
  * The order in which a busy coordinator handles the commands of several principals. A command runs at once until one
  * takes measurable time. The actor then first moves its mailbox here, so that a principal with few or cheap commands can

@@ -1,6 +1,5 @@
 package io.millrace.broker.coordinator.runtime;
 
-import io.millrace.partition.dispatch.Tenant;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
@@ -15,6 +14,7 @@ import io.millrace.broker.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
@@ -72,7 +72,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private enum Timer implements ReplicaMessage {
         LOAD,
-NEXT_COMMAND,
+        NEXT_COMMAND,
         REPORT_STALLED,
         EXPIRE
     }
@@ -112,7 +112,7 @@ NEXT_COMMAND,
     private final ActorRef<MetadataView.State> metadataUpdates;
     private final WritePipeline writes;
     private final Capacity waits;
-private final CommandQueue commands;
+    private final CommandQueue commands;
     private final Map<Object, Deferred<P>> deferred = new HashMap<>();
     private final List<Runnable> capacityRemovals = new ArrayList<>();
 
@@ -164,8 +164,9 @@ private final CommandQueue commands;
         this.replies = context.messageAdapter(PartitionReply.class, PartitionResponse::new);
         this.metadataUpdates = context.messageAdapter(MetadataView.State.class, MetadataChanged::new);
         this.writes = new WritePipeline(this::write, settings.limits().writesInFlightMax());
-        this.commands = new CommandQueue(this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
-this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
+        this.commands =
+                new CommandQueue(this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
+        this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
         this.metadata = settings.view().state();
         settings.view().subscribe(metadataUpdates);
         load();
@@ -182,7 +183,7 @@ this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
                 .onMessage(EffectEnded.class, message -> guarded(message.handler()))
                 .onMessageEquals(Timer.REPORT_STALLED, () -> guarded(this::reportStalled))
                 .onMessageEquals(Timer.NEXT_COMMAND, () -> guarded(commands::runNext))
-.onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
+                .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
                 .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
                 .onSignal(PostStop.class, stopped -> onStop())
                 .build();
@@ -311,7 +312,7 @@ this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
 
     private Behavior<ReplicaMessage> onStop() {
         stopServing();
-commands.runAll(); // each gets NotLeader
+        commands.runAll(); // each gets NotLeader
         settings.view().unsubscribe(metadataUpdates);
         writes.abandon();
         rejectDeferred();
@@ -349,31 +350,32 @@ commands.runAll(); // each gets NotLeader
     private void onCoordinate(Coordinate request) {
         Caller caller = new Caller(request.requestId(), request.replyTo());
         CoordinatorJson.Call<C> call;
-try {
-    call = type.messages().decodeCall(request.request());
-} catch (IllegalArgumentException e) {
-    ifAccepted(caller, current -> onRuntimeCommand(current, caller, request.request(), e));
-    return;
-}
-long waitUntilMillis = nowMillis() + request.maxWaitMillis();
-Runnable handler = () -> ifAccepted(caller, current -> handle(current, caller, call, waitUntilMillis));
-if (!commands.offer(new Tenant(call.caller().principal()), request.request().sizeBytes(), handler)) {
-    caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
-}
-}
+        try {
+            call = type.messages().decodeCall(request.request());
+        } catch (IllegalArgumentException e) {
+            ifAccepted(caller, current -> onRuntimeCommand(current, caller, request.request(), e));
+            return;
+        }
+        long waitUntilMillis = nowMillis() + request.maxWaitMillis();
+        Runnable handler = () -> ifAccepted(caller, current -> handle(current, caller, call, waitUntilMillis));
+        if (!commands.offer(
+                new Tenant(call.caller().principal()), request.request().sizeBytes(), handler)) {
+            caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
+        }
+    }
 
-private void ifAccepted(Caller caller, Consumer<Serving<C, R, P>> handler) {
-long limitBytes = settings.limits().queueBytesMax();
-if (serving == null) {
-    caller.respondNotLeader();
-} else if (writes.pendingBytes() >= limitBytes) {
-    caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
-} else {
-    handler.accept(serving);
-}
-}
+    private void ifAccepted(Caller caller, Consumer<Serving<C, R, P>> handler) {
+        long limitBytes = settings.limits().queueBytesMax();
+        if (serving == null) {
+            caller.respondNotLeader();
+        } else if (writes.pendingBytes() >= limitBytes) {
+            caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
+        } else {
+            handler.accept(serving);
+        }
+    }
 
-private void handle(Serving<C, R, P> current, Caller caller, CoordinatorJson.Call<C> call, long waitUntilMillis) {
+    private void handle(Serving<C, R, P> current, Caller caller, CoordinatorJson.Call<C> call, long waitUntilMillis) {
         try {
             Decision<R, P> decision = current.machine().handle(call.command(), call.caller(), nowMillis());
             apply(current, decision.change());
@@ -382,7 +384,8 @@ private void handle(Serving<C, R, P> current, Caller caller, CoordinatorJson.Cal
                         caller,
                         call.caller(),
                         decision.reply(),
-                        decision.deferral().get(), waitUntilMillis - nowMillis());
+                        decision.deferral().get(),
+                        waitUntilMillis - nowMillis());
             } else {
                 respond(caller, decision.reply());
             }

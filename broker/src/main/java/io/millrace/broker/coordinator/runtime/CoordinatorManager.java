@@ -1,14 +1,14 @@
 package io.millrace.broker.coordinator.runtime;
 
-import akka.actor.typed.DispatcherSelector;
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import io.millrace.broker.routing.LeaderDirectory;
+import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.LeaderObserved;
@@ -91,7 +91,10 @@ public final class CoordinatorManager extends AbstractBehavior<CoordinatorManage
                 partition,
                 settings,
                 () -> self.tell(new Ready(observed, context.getSelf()))));
-        coordinators.put(observed.replica(), getContext().spawnAnonymous(coordinator, DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)));
+        coordinators.put(
+                observed.replica(),
+                getContext()
+                        .spawnAnonymous(coordinator, DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)));
     }
 
     private Behavior<Command> onReady(Ready message) {

@@ -11,10 +11,10 @@ import java.util.function.LongFunction;
  * so a newly loaded state machine must request the unfinished ones again, and an effect must be safe to repeat.
  */
 public interface Effect {
-/** Returns who pays for the work: a principal, or the group or topic if there is none. */
-default String tenant() {
-return "";
-}
+    /** Returns who pays for the work: a principal, or the group or topic if there is none. */
+    default String tenant() {
+        return "";
+    }
 
     /** Returns a value that is equal for all attempts at the same work. Its text must be the same on all brokers. */
     default Object retryKey() {

@@ -1,7 +1,7 @@
 package io.millrace.broker.coordinator.runtime;
 
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.dispatch.FairQueue;
+import io.millrace.partition.dispatch.Tenant;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,7 +15,7 @@ import java.util.function.Consumer;
  */
 final class EffectQueue {
     // The limits of one tenant. All tenants together have twice as many.
-static final int IN_FLIGHT_MAX = 1_024;
+    static final int IN_FLIGHT_MAX = 1_024;
     static final int MESSAGE_RETRIES_MAX = 16;
     private static final long BACKOFF_MILLIS_MIN = 100;
     private static final long BACKOFF_MILLIS_MAX = 5_000;
@@ -28,16 +28,15 @@ static final int IN_FLIGHT_MAX = 1_024;
         }
     }
 
-record Attempt(FairQueue.Started<Effect> slot, FairQueue<Effect> lane) {
-Effect effect() {
-return slot.task();
-}
+    record Attempt(FairQueue.Started<Effect> slot, FairQueue<Effect> lane) {
+        Effect effect() {
+            return slot.task();
+        }
 
-private void finish() {
-lane.finish(slot, 1); // equal charges serve the tenants in turn
-}
-}
-
+        private void finish() {
+            lane.finish(slot, 1); // equal charges serve the tenants in turn
+        }
+    }
 
     private final FairQueue<Effect> firstAttempts = new FairQueue<>(2 * IN_FLIGHT_MAX);
     private final FairQueue<Effect> retries = new FairQueue<>(2 * IN_FLIGHT_MAX);
@@ -46,7 +45,7 @@ lane.finish(slot, 1); // equal charges serve the tenants in turn
     private final Map<Object, Failure> failures = new LinkedHashMap<>();
 
     void add(Effect effect) {
-Tenant tenant = new Tenant(effect.tenant());
+        Tenant tenant = new Tenant(effect.tenant());
         if (failures.isEmpty() || !failures.containsKey(effect.retryKey())) {
             firstAttempts.add(tenant, effect);
         } else {
@@ -57,10 +56,10 @@ Tenant tenant = new Tenant(effect.tenant());
     /** Starts as many attempts as the limits allow, each as its tenant. */
     void start(Consumer<Attempt> perform) {
         for (FairQueue<Effect> lane : lanes) {
-for (var slot = lane.start(); slot != null; slot = lane.start()) {
-Attempt attempt = new Attempt(slot, lane);
-slot.tenant().run(() -> perform.accept(attempt));
-}
+            for (var slot = lane.start(); slot != null; slot = lane.start()) {
+                Attempt attempt = new Attempt(slot, lane);
+                slot.tenant().run(() -> perform.accept(attempt));
+            }
         }
     }
 

@@ -77,8 +77,8 @@ public final class SchedulerClient {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         List<StoredRecord> records = messages.stream().map(Submission::record).toList();
         // The records stay in memory until the coordinator has responded.
-        Runnable release =
-                gateway.as(caller).hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
+        Runnable release = gateway.as(caller)
+                .hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
         return CompletableFuture.completedFuture(timeoutMillis)
                 .thenCompose(this::ensureTopics)
                 .thenCompose(index -> {

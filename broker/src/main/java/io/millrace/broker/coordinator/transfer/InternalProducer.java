@@ -67,10 +67,10 @@ public final class InternalProducer {
         this.wallMillis = wallMillis;
     }
 
-/** Returns the bytes in progress. */
-public CapacityUsage usage() {
-return pool.usage();
-}
+    /** Returns the bytes in progress. */
+    public CapacityUsage usage() {
+        return pool.usage();
+    }
 
     /** Returns the bytes that a message counts towards {@link WriteId#BATCH_BYTES_MAX}. */
     public static int sizeOf(StoredRecord message) {

@@ -50,10 +50,10 @@ public final class PartitionReader {
         this.gateway = gateway;
     }
 
-/** Returns the bytes in progress. */
-public CapacityUsage usage() {
-return pool.usage();
-}
+    /** Returns the bytes in progress. */
+    public CapacityUsage usage() {
+        return pool.usage();
+    }
 
     /**
      * Reads from an offset, or from the log start offset if that is higher.

@@ -2,12 +2,12 @@ package io.millrace.broker.coordinator.transfer;
 
 import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.capacity.WorkBacklog;
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.dispatch.FairExecutor;
-import java.util.concurrent.Executor;
 import io.millrace.broker.error.ApiError;
+import io.millrace.partition.dispatch.FairExecutor;
+import io.millrace.partition.dispatch.Tenant;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /** The threads that encode or decode records, with a limit on the bytes in progress. Idle threads end. Thread-safe. */
@@ -17,18 +17,18 @@ final class TransferPool {
 
     private final String name;
     private final Executor threads;
-private final WorkBacklog bytesInProgress;
+    private final WorkBacklog bytesInProgress;
 
     TransferPool(String name) {
         this.name = name;
         this.threads = new FairExecutor(name, THREADS);
-this.bytesInProgress = new WorkBacklog(name.replace('-', '_') + "_bytes", BYTES_MAX);
+        this.bytesInProgress = new WorkBacklog(name.replace('-', '_') + "_bytes", BYTES_MAX);
     }
 
     /** Starts a task of the current tenant, and charges the bytes until its stage completes. Fails with OVERLOADED. */
     <T> CompletionStage<T> submit(long bytes, Supplier<CompletionStage<T>> task) {
         Tenant tenant = Tenant.current();
-if (!bytesInProgress.tryAdd(tenant, bytes)) {
+        if (!bytesInProgress.tryAdd(tenant, bytes)) {
             return CompletableFuture.failedFuture(
                     new ApiError.Overloaded("the memory of the " + name + " is full", BYTES_MAX).asException());
         }
@@ -37,7 +37,7 @@ if (!bytesInProgress.tryAdd(tenant, bytes)) {
                 .whenComplete((result, thrown) -> bytesInProgress.remove(tenant, bytes));
     }
 
-CapacityUsage usage() {
-return bytesInProgress.usage();
-}
+    CapacityUsage usage() {
+        return bytesInProgress.usage();
+    }
 }

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.sasl.KafkaAuthenticator;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
@@ -156,8 +156,8 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     private boolean enqueue(ByteBuffer frame, InFlight request) {
         dispatcher.retain();
         Session session = authenticator.isAuthenticated() ? authenticator.session() : Session.ANONYMOUS;
-RequestContext caller = RequestContext.of(session, new ConnectionId(connection.remoteAddress()));
-if (!requests.offer(caller.tenant(service.authenticator()), frame)) {
+        RequestContext caller = RequestContext.of(session, new ConnectionId(connection.remoteAddress()));
+        if (!requests.offer(caller.tenant(service.authenticator()), frame)) {
             dispatcher.release();
             scheduleRetry();
             return false;

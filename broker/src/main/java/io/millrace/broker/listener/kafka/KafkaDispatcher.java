@@ -172,9 +172,9 @@ final class KafkaDispatcher {
         }
         AbstractRequest body = reader.readRequest(key, version);
         if (disconnected && body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
-return () -> send(slot, null, () -> {});
-}
-// The API accounts for the records of a produce request.
+            return () -> send(slot, null, () -> {});
+        }
+        // The API accounts for the records of a produce request.
         long heapBytes = reader.parsedBytes() + (key == ApiKeys.PRODUCE ? 0 : frame.remaining());
         return () -> start(api, header, body, heapBytes, slot);
     }

@@ -19,15 +19,15 @@ public final class FrameQueue {
     public static final int BYTES_FULL = 4 << 20;
 
     /** A busy connection gives up its thread after this time. */
-private static final long TIME_SLICE_NANOS = 1_000_000;
+    private static final long TIME_SLICE_NANOS = 1_000_000;
 
-/** An estimate of the heap that an empty request occupies. */
+    /** An estimate of the heap that an empty request occupies. */
     private static final int REQUEST_OVERHEAD_BYTES = 128;
 
-/** What the queues of all connections share. The backlog counts bytes. */
-public record Shared(Executor executor, WorkBacklog backlog) {}
+    /** What the queues of all connections share. The backlog counts bytes. */
+    public record Shared(Executor executor, WorkBacklog backlog) {}
 
-private record Entry(Tenant tenant, ByteBuffer request, long size) {}
+    private record Entry(Tenant tenant, ByteBuffer request, long size) {}
 
     private final Shared shared;
     private final Consumer<ByteBuffer> handler;
@@ -49,44 +49,44 @@ private record Entry(Tenant tenant, ByteBuffer request, long size) {}
         this.onSpaceAvailable = onSpaceAvailable;
     }
 
-/** Adds a request, unless the tenant has used up its share of the backlog. */
-public boolean offer(Tenant tenant, ByteBuffer request) {
-    long size = (long) request.remaining() + REQUEST_OVERHEAD_BYTES;
-    if (!shared.backlog().tryAdd(tenant, size)) {
-        return false;
+    /** Adds a request, unless the tenant has used up its share of the backlog. */
+    public boolean offer(Tenant tenant, ByteBuffer request) {
+        long size = (long) request.remaining() + REQUEST_OVERHEAD_BYTES;
+        if (!shared.backlog().tryAdd(tenant, size)) {
+            return false;
+        }
+        bytes.addAndGet(size);
+        requests.add(new Entry(tenant, request, size));
+        if (count.getAndIncrement() == 0) {
+            schedule();
+        }
+        return true;
     }
-    bytes.addAndGet(size);
-    requests.add(new Entry(tenant, request, size));
-    if (count.getAndIncrement() == 0) {
-        schedule();
-    }
-    return true;
-}
 
     public boolean isFull() {
         return bytes.get() >= BYTES_FULL;
     }
 
-private void schedule() {
-    requests.element().tenant().on(shared.executor()).execute(this::dispatch);
-}
+    private void schedule() {
+        requests.element().tenant().on(shared.executor()).execute(this::dispatch);
+    }
 
-private void dispatch() {
-    long startNanos = System.nanoTime();
-    Tenant tenant = Tenant.current();
-    do {
-        Entry next = requests.remove();
-        handler.accept(next.request());
-        shared.backlog().remove(next.tenant(), next.size());
-        long before = bytes.getAndAdd(-next.size());
-        if (before >= BYTES_FULL && before - next.size() < BYTES_FULL) {
-            onSpaceAvailable.run();
-        }
-        if (count.decrementAndGet() == 0) {
-            return;
-        }
-    } while (System.nanoTime() - startNanos < TIME_SLICE_NANOS && requests.element().tenant().equals(tenant));
-    schedule();
-}
-
+    private void dispatch() {
+        long startNanos = System.nanoTime();
+        Tenant tenant = Tenant.current();
+        do {
+            Entry next = requests.remove();
+            handler.accept(next.request());
+            shared.backlog().remove(next.tenant(), next.size());
+            long before = bytes.getAndAdd(-next.size());
+            if (before >= BYTES_FULL && before - next.size() < BYTES_FULL) {
+                onSpaceAvailable.run();
+            }
+            if (count.decrementAndGet() == 0) {
+                return;
+            }
+        } while (System.nanoTime() - startNanos < TIME_SLICE_NANOS
+                && requests.element().tenant().equals(tenant));
+        schedule();
+    }
 }

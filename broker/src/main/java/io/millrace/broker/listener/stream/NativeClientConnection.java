@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.stream;
 
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.api.request.ClusterIdCheck;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.ErrorDescriptions;
@@ -13,6 +12,7 @@ import io.millrace.broker.listener.net.ConnectionAuthenticator;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.broker.security.Session;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.BoundedFrameDecoder;
 import io.millrace.partition.net.BoundedFrameDecoder.OversizePolicy;
 import io.millrace.partition.net.BoundedFrameDecoder.OversizedFrame;
@@ -65,7 +65,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     private @Nullable Handshake handshake;
 
     private Session caller = Session.ANONYMOUS;
-private Tenant tenant = Tenant.BROKER;
+    private Tenant tenant = Tenant.BROKER;
     private @Nullable Future<?> expiryChecks;
 
     /** The error for all further requests, once the broker is stopping or the caller's session has expired. */
@@ -150,8 +150,8 @@ private Tenant tenant = Tenant.BROKER;
         public void onAuthenticated(Session authenticated) {
             try {
                 RequestContext context = RequestContext.of(authenticated, new ConnectionId(connection.remoteAddress()));
-tenant = context.tenant(service.authenticator());
-session = method.apply(context);
+                tenant = context.tenant(service.authenticator());
+                session = method.apply(context);
             } catch (RuntimeException e) {
                 rejectHandshake(e);
                 return;

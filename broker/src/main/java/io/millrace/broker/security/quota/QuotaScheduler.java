@@ -23,7 +23,10 @@ public interface QuotaScheduler {
 
             @Override
             public void schedule(long delayNanos, Runnable task) {
-                CompletableFuture.delayedExecutor(delayNanos, TimeUnit.NANOSECONDS, Tenant.current().on(executor))
+                CompletableFuture.delayedExecutor(
+                                delayNanos,
+                                TimeUnit.NANOSECONDS,
+                                Tenant.current().on(executor))
                         .execute(task);
             }
         };

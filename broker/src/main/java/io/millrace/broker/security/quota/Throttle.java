@@ -1,8 +1,8 @@
 package io.millrace.broker.security.quota;
 
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -189,9 +189,10 @@ public final class Throttle {
         long untilCheckNanos = checkedNanos + CHECK_INTERVAL_NANOS - scheduler.nanoTime();
         long id = ++timerId;
         timerIsImmediate = waitNanos == 0 || untilCheckNanos <= 0;
-        new Tenant(principal.toString()).run(() -> scheduler.schedule(
-                timerIsImmediate ? 0 : Math.max(TIMER_NANOS_MIN, Math.min(waitNanos, untilCheckNanos)),
-                () -> onTimer(id)));
+        new Tenant(principal.toString())
+                .run(() -> scheduler.schedule(
+                        timerIsImmediate ? 0 : Math.max(TIMER_NANOS_MIN, Math.min(waitNanos, untilCheckNanos)),
+                        () -> onTimer(id)));
     }
 
     private void onTimer(long id) {

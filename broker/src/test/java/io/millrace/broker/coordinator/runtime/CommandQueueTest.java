@@ -1,13 +1,15 @@
 package io.millrace.broker.coordinator.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import org.junit.jupiter.api.Test;
+
 import io.millrace.partition.dispatch.Tenant;
-import java.util.List;
-import java.util.Deque;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.ArrayList;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Test;
+
 class CommandQueueTest {
     private static final Tenant EVE = new Tenant("eve");
     private static final Tenant BOB = new Tenant("bob");

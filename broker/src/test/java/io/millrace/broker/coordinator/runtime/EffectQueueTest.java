@@ -1,11 +1,11 @@
 package io.millrace.broker.coordinator.runtime;
 
-import io.millrace.partition.dispatch.Tenant;
-import java.util.stream.IntStream;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.dispatch.Tenant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class EffectQueueTest {
@@ -24,19 +24,19 @@ class EffectQueueTest {
     }
 
     @Test
-void oneTenantCannotTakeAllSlots() {
-record Work(String tenant) implements Effect {}
-IntStream.range(0, 10_000).forEach(i -> queue.add(new Work("eve")));
-assertThat(start()).hasSize(EffectQueue.IN_FLIGHT_MAX);
+    void oneTenantCannotTakeAllSlots() {
+        record Work(String tenant) implements Effect {}
+        IntStream.range(0, 10_000).forEach(i -> queue.add(new Work("eve")));
+        assertThat(start()).hasSize(EffectQueue.IN_FLIGHT_MAX);
 
-queue.add(new Work("bob"));
-List<Tenant> started = new ArrayList<>();
-queue.start(attempt -> started.add(Tenant.current()));
+        queue.add(new Work("bob"));
+        List<Tenant> started = new ArrayList<>();
+        queue.start(attempt -> started.add(Tenant.current()));
 
-assertThat(started).containsExactly(new Tenant("bob"));
-}
+        assertThat(started).containsExactly(new Tenant("bob"));
+    }
 
-@Test
+    @Test
     void backoffGrowsUpToALimit() {
         List<Long> delays = new ArrayList<>();
         for (long now : List.of(0L, 4_000L, 60_000L)) {

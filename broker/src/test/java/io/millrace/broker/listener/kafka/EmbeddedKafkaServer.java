@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.capacity.WorkBacklog;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.capacity.WorkBacklog;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.partition.dispatch.Tenant;
 import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.IDLE_TIMEOUT;
 import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.IN_FLIGHT_MAX;
 import static io.millrace.broker.listener.kafka.EmbeddedKafkaServer.MEMORY_BYTES;
@@ -16,6 +15,7 @@ import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.broker.security.Session;
 import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;
 import io.millrace.shaded.kafka.common.message.ApiVersionsResponseData;
@@ -239,16 +239,16 @@ class KafkaConnectionTest {
     }
 
     @Test
-void queuedProduceThatNeedsAResponseIsDroppedAfterADisconnect() {
-    send(encode(produce(-1, 1), 9, 1));
-    client.send(encode(produce(-1, 1), 9, 2));
-    var unused = client.close();
-    server.run(client);
+    void queuedProduceThatNeedsAResponseIsDroppedAfterADisconnect() {
+        send(encode(produce(-1, 1), 9, 1));
+        client.send(encode(produce(-1, 1), 9, 2));
+        var unused = client.close();
+        server.run(client);
 
-    assertThat(server.calls).hasSize(1);
-}
+        assertThat(server.calls).hasSize(1);
+    }
 
-@Test
+    @Test
     void unknownOutcomeIsRetriableAndHasNoOffset() {
         send(encode(produce(-1, 1), 9, 1));
         fail(0, new ApiError.OutcomeUnknown("t", OptionalInt.of(0), "the leader changed"));

@@ -1,10 +1,10 @@
 package io.millrace.broker.listener.stream;
 
-import io.millrace.broker.capacity.WorkBacklog;
 import com.google.protobuf.MessageLite;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.WorkBacklog;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;

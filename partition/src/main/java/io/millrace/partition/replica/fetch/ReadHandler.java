@@ -1,11 +1,10 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.dispatch.Tenant;
-import java.util.concurrent.Executor;
 import akka.actor.typed.DispatcherSelector;
-import io.millrace.partition.dispatch.ClientDispatchers;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.dispatch.ClientDispatchers;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.producer.TransactionIndex;
@@ -32,6 +31,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -112,11 +112,11 @@ public final class ReadHandler {
     private static final Duration LINEARIZABLE_READ_TIMEOUT = Duration.ofSeconds(1);
 
     /** A search continues after its client has left, so the limits on pending requests do not bound them. */
-private static final int SEARCHES_MAX = 256;
+    private static final int SEARCHES_MAX = 256;
 
-private final ActorContext<ReplicaMessage> actor;
+    private final ActorContext<ReplicaMessage> actor;
 
-private int searches;
+    private int searches;
     private final TimerScheduler<ReplicaMessage> timers;
     private final ReplicaId id;
     private final PartitionSettings settings;
@@ -294,8 +294,12 @@ private int searches;
         } else if (isNotStored(replica.logStartOffset())) {
             reject(get);
         } else if (searches >= SEARCHES_MAX) {
-respond(get, new PartitionReply.Overloaded(get.requestId(), 0));
-} else { searches++; long highWatermark = replica.offsets().highWatermark(); long stable = replica.lastStableOffset(); long end = get.mode().endOffset(highWatermark, stable);
+            respond(get, new PartitionReply.Overloaded(get.requestId(), 0));
+        } else {
+            searches++;
+            long highWatermark = replica.offsets().highWatermark();
+            long stable = replica.lastStableOffset();
+            long end = get.mode().endOffset(highWatermark, stable);
             long compactedEnd = replica.log().compactedEndOffset();
             actor.pipeToSelf(
                     new TimestampSearch(
@@ -316,12 +320,13 @@ respond(get, new PartitionReply.Overloaded(get.requestId(), 0));
     }
 
     private Executor searchExecutor() {
-return new Tenant(id.topic()).on(actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ClientDispatchers.SEARCHES)));
-}
+        return new Tenant(id.topic())
+                .on(actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ClientDispatchers.SEARCHES)));
+    }
 
-private void onTimestampFound(TimestampFound search) {
+    private void onTimestampFound(TimestampFound search) {
         searches--;
-GetOffsets get = search.get();
+        GetOffsets get = search.get();
         if (search.compactedEnd() != replica.log().compactedEndOffset()) {
             serve(get); // records moved to the compacted log during the search
         } else if (search.failure() != null) {

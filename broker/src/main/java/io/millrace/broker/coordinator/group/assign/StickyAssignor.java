@@ -26,12 +26,12 @@ import java.util.stream.Stream;
  */
 final class StickyAssignor implements Assignor {
     /**
- * Bounds the search for better assignments, which uneven subscriptions make cubic. It suffices to move 10,000
- * partitions among 1,000 equal members. Beyond it the result is valid, and the next rebalance improves it.
- */
-private static final long VISITS_MAX = 20_000_000;
+     * Bounds the search for better assignments, which uneven subscriptions make cubic. It suffices to move 10,000
+     * partitions among 1,000 equal members. Beyond it the result is valid, and the next rebalance improves it.
+     */
+    private static final long VISITS_MAX = 20_000_000;
 
-private final String name;
+    private final String name;
     private final boolean rackAware;
 
     StickyAssignor(String name, boolean rackAware) {
@@ -49,7 +49,7 @@ private final String name;
         Computation computation = new Computation(spec);
         computation.keepCurrent();
         computation.assignUnowned();
-computation.visits = 0;
+        computation.visits = 0;
         // This terminates: each step reduces the sum of the squared partition counts, or keeps it and makes one more
         // partition rack-local.
         do {
@@ -85,9 +85,9 @@ computation.visits = 0;
         final Set<PartitionKey> fresh = new HashSet<>();
 
         /** The number of members and partitions that were considered for a move. */
-long visits;
+        long visits;
 
-Computation(AssignmentSpec spec) {
+        Computation(AssignmentSpec spec) {
             this.spec = spec;
             this.subscribers = spec.subscribers();
             this.assignment = new AssignmentBuilder(spec);
@@ -153,7 +153,7 @@ Computation(AssignmentSpec spec) {
         /** Returns one partition of each class, in no particular order. */
         private Stream<PartitionKey> firstOfEachClass(AssignmentSpec.Member member) {
             visits += classesOf(member).size();
-return classesOf(member).values().stream().map(NavigableSet::first);
+            return classesOf(member).values().stream().map(NavigableSet::first);
         }
 
         void balance() {
@@ -164,9 +164,9 @@ return classesOf(member).values().stream().map(NavigableSet::first);
             List<AssignmentSpec.Member> mostFirst = new ArrayList<>(spec.members());
             mostFirst.sort(Comparator.comparingInt(assignment::count).reversed());
             for (AssignmentSpec.Member source : mostFirst) {
-if (visits > VISITS_MAX) {
-return false;
-}
+                if (visits > VISITS_MAX) {
+                    return false;
+                }
                 if (assignment.count(source) - assignment.count(mostFirst.get(mostFirst.size() - 1)) < 2) {
                     return false; // No remaining member has two partitions more than another.
                 }
@@ -230,7 +230,7 @@ return false;
 
         private Optional<AssignmentSpec.Member> leastLoaded(PartitionKey partition) {
             visits += subscribersOf(partition).size();
-return subscribersOf(partition).stream()
+            return subscribersOf(partition).stream()
                     .min(Comparator.<AssignmentSpec.Member>comparingInt(assignment::count)
                             .thenComparing(member -> rackAware && !spec.isRackLocal(partition, member)));
         }

@@ -20,12 +20,10 @@ public sealed interface RouteEffect extends Effect {
             MEASURE
         }
 
-@Override
-public String tenant() {
-return route.owner().principalOr(route.source());
-}
-
-
+        @Override
+        public String tenant() {
+            return route.owner().principalOr(route.source());
+        }
 
         public WriteId writeId() {
             return new WriteId("route/" + route.id() + "/" + progress.partition(), progress.writeNumber());

@@ -10,11 +10,10 @@ import java.util.function.LongFunction;
 public sealed interface SchedulerEffect extends Effect {
     /** Appends messages to one partition, or to one dead-letter topic. Results in Written or WriteFailed. */
     record Write(long number, List<IndexEntry> entries) implements SchedulerEffect {
-@Override
-public String tenant() {
-return entries.get(0).account();
-}
-
+        @Override
+        public String tenant() {
+            return entries.get(0).account();
+        }
 
         /** A large message is always alone in its write, which gets a new number after each rejection. */
         @Override

@@ -33,11 +33,10 @@ public sealed interface ShareEffect extends Effect {
             RunAs runAs,
             boolean unattended)
             implements ShareEffect {
-@Override
-public String tenant() {
-return runAs.owner().principalOr(group);
-}
-
+        @Override
+        public String tenant() {
+            return runAs.owner().principalOr(group);
+        }
 
         @Override
         public int recordCount() {
@@ -63,11 +62,10 @@ return runAs.owner().principalOr(group);
             RunAs runAs,
             long sizeBytes)
             implements ShareEffect {
-@Override
-public String tenant() {
-return runAs.owner().principalOr(group);
-}
-
+        @Override
+        public String tenant() {
+            return runAs.owner().principalOr(group);
+        }
 
         @Override
         public String toString() {

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import io.millrace.partition.dispatch.Tenant;
 import akka.NotUsed;
 import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpRequest;
@@ -16,6 +15,7 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ConnectionAuthenticator;
 import io.millrace.broker.security.Session;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.buffer.ByteBuf;
@@ -119,7 +119,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
             receiveStartNanos = connection.nowNanos();
             streamsRequests = method.streamsRequests();
             if (streamsRequests) {
-                invokeWhenAuthenticated( method, request, this::streamedEntity);
+                invokeWhenAuthenticated(method, request, this::streamedEntity);
             }
             if (method.requiresAuthentication()) {
                 connection
@@ -161,13 +161,12 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         }
     }
 
-    private void invokeWhenAuthenticated(
-            GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
+    private void invokeWhenAuthenticated(GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
         pendingInvocation = authenticated -> {
-RequestContext caller = RequestContext.of(authenticated, new ConnectionId(client.remoteAddress()));
-Tenant tenant = caller.tenant(options.authenticator());
-tenant.on(options.handlerExecutor()).execute(() -> invoke(method, caller, request, entity));
-};
+            RequestContext caller = RequestContext.of(authenticated, new ConnectionId(client.remoteAddress()));
+            Tenant tenant = caller.tenant(options.authenticator());
+            tenant.on(options.handlerExecutor()).execute(() -> invoke(method, caller, request, entity));
+        };
         if (session != null) {
             proceedAs(session);
         }
@@ -242,7 +241,7 @@ tenant.on(options.handlerExecutor()).execute(() -> invoke(method, caller, reques
         } else if (requests.isEmpty()) {
             fail(new ApiError.InvalidRequest("message", "the method takes one message, but the call has none"));
         } else {
-            invokeWhenAuthenticated( state.method(), state.request(), this::strictEntity);
+            invokeWhenAuthenticated(state.method(), state.request(), this::strictEntity);
         }
     }
 
@@ -327,16 +326,19 @@ tenant.on(options.handlerExecutor()).execute(() -> invoke(method, caller, reques
 
     private RequestEntity streamedEntity() {
         // The stream decompresses each message on its own thread, so that inflated messages are never queued.
-Source<ByteString, NotUsed> messages = Source.unfoldAsync(NotUsed.getInstance(), state -> requests.whenReady().thenApply(ready -> Optional.of(Pair.create(state, state))))
-.map(ready -> nextMessage()).takeWhile(Optional::isPresent).map(Optional::get);
+        Source<ByteString, NotUsed> messages = Source.unfoldAsync(NotUsed.getInstance(), state -> requests.whenReady()
+                        .thenApply(ready -> Optional.of(Pair.create(state, state))))
+                .map(ready -> nextMessage())
+                .takeWhile(Optional::isPresent)
+                .map(Optional::get);
         return HttpEntities.createChunked(GrpcHeaders.AKKA_CONTENT_TYPE, messages);
     }
 
-private Optional<ByteString> nextMessage() {
-Optional<ByteString> message = takeMessage();
-scheduleWindowUpdate();
-return message;
-}
+    private Optional<ByteString> nextMessage() {
+        Optional<ByteString> message = takeMessage();
+        scheduleWindowUpdate();
+        return message;
+    }
 
     private Optional<ByteString> takeMessage() {
         return requests.take().map(message -> {

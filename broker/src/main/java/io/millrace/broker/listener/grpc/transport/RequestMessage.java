@@ -28,7 +28,6 @@ final class RequestMessage {
         return new ApiError.MessageTooLarge("the gRPC message", sizeBytes, limitBytes).asException();
     }
 
-
     int wireBytes() {
         return HEADER_BYTES + payload.length;
     }

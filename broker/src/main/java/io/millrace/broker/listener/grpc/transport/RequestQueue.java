@@ -79,7 +79,6 @@ final class RequestQueue {
         return messages.isEmpty();
     }
 
-
     /** Returns the bytes that could be returned to the flow-control window now. */
     synchronized long returnableBytes() {
         return Math.max(0, withheldBytes - queuedBytes);

@@ -1,15 +1,15 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import io.millrace.partition.dispatch.Tenant;
-import io.millrace.partition.dispatch.ClientDispatchers;
-import akka.stream.ActorAttributes;
 import akka.grpc.Trailers;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpResponse;
+import akka.stream.ActorAttributes;
 import akka.stream.javadsl.Sink;
 import akka.util.ByteString;
 import io.grpc.Status;
 import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.partition.dispatch.ClientDispatchers;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.netty.buffer.ByteBuf;
@@ -100,8 +100,8 @@ final class ResponseWriter {
             ((HttpEntity.Chunked) response.entity())
                     .getChunks()
                     .to(Sink.fromSubscriber(new ChunkSubscriber(reserved)))
-.addAttributes(ActorAttributes.dispatcher(ClientDispatchers.REQUESTS))
-.run(options.materializer().withNamePrefix(tenant.actorNamePrefix()));
+                    .addAttributes(ActorAttributes.dispatcher(ClientDispatchers.REQUESTS))
+                    .run(options.materializer().withNamePrefix(tenant.actorNamePrefix()));
         }
     }
 

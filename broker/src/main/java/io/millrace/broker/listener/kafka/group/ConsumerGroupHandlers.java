@@ -141,7 +141,8 @@ public final class ConsumerGroupHandlers {
             throw new ApiError.InvalidRequest("group_ids", "must have at most " + DESCRIBED_GROUPS_MAX + " entries")
                     .asException();
         }
-        return KafkaCalls.each(request,
+        return KafkaCalls.each(
+                        request,
                         names.stream(),
                         (name, caller) -> KafkaCalls.call(
                                 request,

@@ -61,7 +61,8 @@ final class GroupAdminHandlers {
     CompletionStage<FindCoordinatorResponseData> findCoordinator(
             FindCoordinatorRequestData data, KafkaRequest request) {
         if (request.version() >= FIND_BATCH_VERSION) {
-            return each(request,
+            return each(
+                            request,
                             data.coordinatorKeys().stream().distinct(),
                             (key, caller) -> find(data.keyType(), key, caller, request))
                     .thenApply(new FindCoordinatorResponseData()::setCoordinators);
@@ -96,7 +97,8 @@ final class GroupAdminHandlers {
     }
 
     CompletionStage<DescribeGroupsResponseData> describe(DescribeGroupsRequestData data, KafkaRequest request) {
-        return each(request,
+        return each(
+                        request,
                         data.groups().stream().distinct(),
                         (group, caller) -> call(
                                 request,

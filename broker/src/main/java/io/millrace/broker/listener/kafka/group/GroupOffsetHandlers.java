@@ -190,7 +190,8 @@ final class GroupOffsetHandlers {
     CompletionStage<OffsetFetchResponseData> fetch(OffsetFetchRequestData data, KafkaRequest request) {
         if (request.version() >= FETCH_BATCH_VERSION) {
             Set<String> seen = new HashSet<>();
-            return KafkaCalls.each(request,
+            return KafkaCalls.each(
+                            request,
                             data.groups().stream().filter(group -> seen.add(group.groupId())),
                             (group, caller) -> fetchGroup(group, data.requireStable(), caller, request))
                     .thenApply(new OffsetFetchResponseData()::setGroups);

@@ -40,7 +40,7 @@ public final class KafkaCalls {
      */
     public static <K, R> CompletionStage<List<R>> each(
             KafkaRequest request, Stream<K> keys, BiFunction<K, RequestContext, CompletionStage<R>> call) {
-RequestContext caller = request.context();
+        RequestContext caller = request.context();
         long deadlineNanos = System.nanoTime() + WAITING_TIMEOUT.toNanos();
         List<K> all = keys.toList();
         List<CompletableFuture<R>> calls = new ArrayList<>();
@@ -48,9 +48,9 @@ RequestContext caller = request.context();
         for (int from = 0; from < all.size(); from += IN_FLIGHT_MAX) {
             List<K> part = all.subList(from, Math.min(all.size(), from + IN_FLIGHT_MAX));
             done = done.thenCompose(previous -> {
-if (request.isAbandoned()) {
-throw new ApiError.RequestTimedOut().asException();
-}
+                if (request.isAbandoned()) {
+                    throw new ApiError.RequestTimedOut().asException();
+                }
                 long remainingMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime());
                 RequestContext context =
                         calls.isEmpty() ? caller : caller.withTimeoutMillis(Math.max(1, remainingMillis));

@@ -84,11 +84,11 @@ public final class KafkaRequest {
     }
 
     /** Returns whether the connection has closed, so that further work on this request is useless. */
-public boolean isAbandoned() {
-return responseMemory().isClosed();
-}
+    public boolean isAbandoned() {
+        return responseMemory().isClosed();
+    }
 
-public ConnectionState connectionState() {
+    public ConnectionState connectionState() {
         return resources.state();
     }
 

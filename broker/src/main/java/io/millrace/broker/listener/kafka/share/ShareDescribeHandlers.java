@@ -44,7 +44,8 @@ final class ShareDescribeHandlers {
     }
 
     CompletionStage<ShareGroupDescribeResponseData> describe(ShareGroupDescribeRequestData data, KafkaRequest request) {
-        return KafkaCalls.each(request,
+        return KafkaCalls.each(
+                        request,
                         data.groupIds().stream().distinct(),
                         (name, caller) -> KafkaCalls.call(
                                 request,
@@ -95,7 +96,8 @@ final class ShareDescribeHandlers {
     CompletionStage<DescribeShareGroupOffsetsResponseData> offsets(
             DescribeShareGroupOffsetsRequestData data, KafkaRequest request) {
         Set<String> seen = new HashSet<>();
-        return KafkaCalls.each(request,
+        return KafkaCalls.each(
+                        request,
                         data.groups().stream().filter(wanted -> seen.add(wanted.groupId())),
                         (wanted, caller) -> KafkaCalls.call(
                                 request,

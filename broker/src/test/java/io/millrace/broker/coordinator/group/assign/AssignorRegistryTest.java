@@ -1,8 +1,5 @@
 package io.millrace.broker.coordinator.group.assign;
 
-import java.util.stream.LongStream;
-import net.jqwik.api.Example;
-import java.util.stream.Collectors;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.routing.PartitionKey;
@@ -18,7 +15,10 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
@@ -281,23 +281,26 @@ class AssignorRegistryTest {
         return new AssignmentSpec(members, partitions);
     }
 
+    /** Without a limit, this takes over 100 million visits and ends almost balanced. */
+    @Example
+    void stickyLimitsItsWorkOnUnevenSubscriptionsAndStillAssignsEverything() {
+        Random random = new Random(1);
+        SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
+        LongStream.range(0, 2_000).forEach(topic -> partitions.put(new PartitionKey(topic, 0), Set.of()));
+        List<AssignmentSpec.Member> members = new ArrayList<>();
+        for (int i = 0; i < 200; i++) {
+            boolean first = i == 0;
+            Set<Long> topics = LongStream.range(0, 2_000)
+                    .filter(topic -> first || random.nextBoolean())
+                    .boxed()
+                    .collect(Collectors.toSet());
+            members.add(
+                    new AssignmentSpec.Member("m" + i, "m" + i, "", topics, first ? partitions.keySet() : Set.of()));
+        }
 
-/** Without a limit, this takes over 100 million visits and ends almost balanced. */
-@Example
-void stickyLimitsItsWorkOnUnevenSubscriptionsAndStillAssignsEverything() {
-    Random random = new Random(1);
-    SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
-    LongStream.range(0, 2_000).forEach(topic -> partitions.put(new PartitionKey(topic, 0), Set.of()));
-    List<AssignmentSpec.Member> members = new ArrayList<>();
-    for (int i = 0; i < 200; i++) {
-        boolean first = i == 0;
-        Set<Long> topics = LongStream.range(0, 2_000).filter(topic -> first || random.nextBoolean()).boxed().collect(Collectors.toSet());
-        members.add(new AssignmentSpec.Member("m" + i, "m" + i, "", topics, first ? partitions.keySet() : Set.of()));
+        var assignment = ASSIGNORS.assign(AssignorRegistry.STICKY, new AssignmentSpec(members, partitions));
+
+        assertThat(assignment.get("m0")).hasSizeBetween(1_000, 1_950);
+        assertThat(assignment.values().stream().mapToInt(Set::size).sum()).isEqualTo(2_000);
     }
-
-    var assignment = ASSIGNORS.assign(AssignorRegistry.STICKY, new AssignmentSpec(members, partitions));
-
-    assertThat(assignment.get("m0")).hasSizeBetween(1_000, 1_950);
-    assertThat(assignment.values().stream().mapToInt(Set::size).sum()).isEqualTo(2_000);
-}
 }

@@ -71,7 +71,7 @@ final class EmbeddedGrpcPort {
     final Queue<Runnable> handlers = new ArrayDeque<>();
     final GrpcTransport transport;
     boolean responseMemoryScarce;
-boolean holdsHandlers;
+    boolean holdsHandlers;
 
     private int lastPort;
 
@@ -112,13 +112,13 @@ boolean holdsHandlers;
     }
 
     private void execute(Runnable handler) {
-handlers.add(handler);
-if (!holdsHandlers) {
-runHandlers();
-}
-}
+        handlers.add(handler);
+        if (!holdsHandlers) {
+            runHandlers();
+        }
+    }
 
-void runHandlers() {
+    void runHandlers() {
         while (!handlers.isEmpty()) {
             handlers.remove().run();
         }

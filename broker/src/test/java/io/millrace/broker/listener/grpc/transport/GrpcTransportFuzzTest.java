@@ -26,7 +26,6 @@ class GrpcTransportFuzzTest {
         int pieceBytes = 1 + input.length % 97;
         for (int start = 0; start < input.length && channel.isOpen(); start += pieceBytes) {
             channel.writeInbound(Unpooled.copiedBuffer(input, start, Math.min(pieceBytes, input.length - start)));
-            
         }
         for (int step = 0; step < 4; step++) {
             channel.advanceTimeBy(GrpcConnectionHandler.PING_AFTER.toSeconds(), TimeUnit.SECONDS);

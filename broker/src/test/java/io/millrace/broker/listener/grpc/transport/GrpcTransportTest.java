@@ -134,7 +134,7 @@ class GrpcTransportTest {
 
     @Test
     void evictedRequestIsNotHandledEvenIfItsThreadRunsBeforeTheEvictionIsReported() {
-port.holdsHandlers = true;
+        port.holdsHandlers = true;
         ReceiveMemoryPool pool = port.connections.receiveMemory();
         pool.open(InetAddress.getLoopbackAddress(), port::runHandlers).charge(1); // is notified first
         int call = client.call(headersFor(UNARY).set("grpc-encoding", "gzip"), gzipMessage(new byte[1]));
@@ -210,16 +210,21 @@ port.holdsHandlers = true;
         }
         long queuedBytes = port.receiveBytes();
 
-List<ByteString> taken = new ArrayList<>();
-var unused = port.invocations.get(0).request().getDataBytes().take(3).runWith(Sink.foreach(taken::add), MATERIALIZER);
+        List<ByteString> taken = new ArrayList<>();
+        var unused = port.invocations
+                .get(0)
+                .request()
+                .getDataBytes()
+                .take(3)
+                .runWith(Sink.foreach(taken::add), MATERIALIZER);
 
-assertThat(port.receiveBytes()).isBetween(queuedBytes / 100 * 96, queuedBytes / 100 * 97);
+        assertThat(port.receiveBytes()).isBetween(queuedBytes / 100 * 96, queuedBytes / 100 * 97);
         assertThat(taken.get(0).toArray()).isEqualTo(message(new byte[MESSAGE_BYTES_MAX]));
     }
 
     @Test
     void unaryMessageThatInflatesBeyondTheLimitIsRejected() {
-port.holdsHandlers = true;
+        port.holdsHandlers = true;
         int call = client.call(gzipHeaders(UNARY), gzipMessage(new byte[MESSAGE_BYTES_MAX + 1]));
         assertThat(errorOf(call)).as("nothing is inflated on the event loop").isEmpty();
         port.runHandlers();

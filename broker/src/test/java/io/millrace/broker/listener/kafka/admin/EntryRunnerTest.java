@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.api.memory.ResponseMemoryPool;
@@ -9,6 +8,7 @@ import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
+import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.shaded.kafka.common.message.RequestHeaderData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
@@ -57,24 +57,31 @@ class EntryRunnerTest {
     }
 
     @Test
-void noEntryOrCallStartsAfterADisconnect() {
-    Deque<Runnable> inFlight = new ArrayDeque<>();
-    var entries = new EntryRunner(request, LONG_TIMEOUT_MILLIS).run(ENTRIES, (entry, context) -> CompletableFuture.supplyAsync(() -> entry, inFlight::add), (entry, error) -> -1);
-    var calls = KafkaCalls.each(request, ENTRIES.stream(), (entry, context) -> CompletableFuture.supplyAsync(() -> entry, inFlight::add));
+    void noEntryOrCallStartsAfterADisconnect() {
+        Deque<Runnable> inFlight = new ArrayDeque<>();
+        var entries = new EntryRunner(request, LONG_TIMEOUT_MILLIS)
+                .run(
+                        ENTRIES,
+                        (entry, context) -> CompletableFuture.supplyAsync(() -> entry, inFlight::add),
+                        (entry, error) -> -1);
+        var calls = KafkaCalls.each(
+                request,
+                ENTRIES.stream(),
+                (entry, context) -> CompletableFuture.supplyAsync(() -> entry, inFlight::add));
 
-    request.responseMemory().close();
-    List.copyOf(inFlight).forEach(Runnable::run);
+        request.responseMemory().close();
+        List.copyOf(inFlight).forEach(Runnable::run);
 
-    assertThat(inFlight).hasSize(EntryRunner.IN_FLIGHT_MAX + KafkaCalls.IN_FLIGHT_MAX);
-    assertThat(entries).isDone();
-    assertThat(calls).isDone();
-}
+        assertThat(inFlight).hasSize(EntryRunner.IN_FLIGHT_MAX + KafkaCalls.IN_FLIGHT_MAX);
+        assertThat(entries).isDone();
+        assertThat(calls).isDone();
+    }
 
-/** The later calls complete at once, as denied ones do. That must not overflow the stack. */
+    /** The later calls complete at once, as denied ones do. That must not overflow the stack. */
     @Test
     void fewCallsAreInFlightAndResultsKeepTheirOrder() {
         List<Integer> keys = IntStream.range(0, 200_000).boxed().toList();
-Deque<Runnable> inFlight = new ArrayDeque<>();
+        Deque<Runnable> inFlight = new ArrayDeque<>();
         var results = KafkaCalls.each(
                 request,
                 keys.stream(),
@@ -89,7 +96,7 @@ Deque<Runnable> inFlight = new ArrayDeque<>();
         assertThat(results).isCompletedWithValue(keys);
     }
 
-@Test
+    @Test
     void entriesThatFailAtOnceDoNotOverflowTheStack() {
         var results = new EntryRunner(request, LONG_TIMEOUT_MILLIS)
                 .change(

@@ -227,7 +227,8 @@ public final class CachedLog implements ReplicaLog {
     }
 
     @Override
-    public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex, Executor executor) {
+    public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(
+            long timestampMillis, long toIndex, Executor executor) {
         return blocking(executor, () -> {
             while (true) {
                 long until = Math.min(toIndex, lastIndexInFiles());
@@ -381,10 +382,10 @@ public final class CachedLog implements ReplicaLog {
     }
 
     private <T> CompletionStage<T> blocking(Read<T> read) {
-return blocking(blocking, read);
-}
+        return blocking(blocking, read);
+    }
 
-private static <T> CompletionStage<T> blocking(Executor blocking, Read<T> read) {
+    private static <T> CompletionStage<T> blocking(Executor blocking, Read<T> read) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     for (int attempt = 1; ; attempt++) {

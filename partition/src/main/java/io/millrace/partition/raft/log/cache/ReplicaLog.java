@@ -1,6 +1,5 @@
 package io.millrace.partition.raft.log.cache;
 
-import java.util.concurrent.Executor;
 import io.millrace.partition.raft.log.CompactedLogSummary;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.RecentFsyncs;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
 
 /**
  * A thread-safe, non-blocking read view of a replica's log. Callers must request only entries that are known to have
