@@ -115,7 +115,7 @@ class ExtremeRecordsTest {
         source.queueAdmin().redriveDeadLetters("in", "in");
         assertContent("redrive", rejectAll("in", count), 0, records);
         assertContent("undecided", read(source, "undecided.dlq", count), 6, records);
-        read(source, "in.dlq", 2 * count);
+        read(source, "in.dlq", 2L * count);
 
         cli(SOURCE, 0, "backup create --to " + directory);
         restore(0);
