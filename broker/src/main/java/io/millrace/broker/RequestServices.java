@@ -262,7 +262,7 @@ final class RequestServices {
                 () -> liveSettings.get().clientListener().pendingRequestsMax(),
                 resources.metrics().requests(),
                 startTracer(),
-                ClientDispatchers.requests(context.getSystem()));
+                ClientDispatchers.requests(context.getSystem()), resources.authorizer(shared.metadata()::current)::isSuperUser);
     }
 
     private WriteTracer startTracer() {

@@ -100,9 +100,9 @@ public final class PartitionCall {
         resume(() -> response.completeExceptionally(error.asException()));
     }
 
-    /** A coordinator's reply can take long to decode, and a router shares its threads with Raft. */
+    /** A router shares its threads with Raft. Only produce and fetch are known to continue cheaply there. */
     private void resume(Runnable completion) {
-        if (request instanceof PartitionRequest.Coordinate) {
+        if (!hasRecords() && !(request instanceof PartitionRequest.Fetch)) {
             tenant.on(executor).execute(completion);
         } else {
             tenant.run(completion);

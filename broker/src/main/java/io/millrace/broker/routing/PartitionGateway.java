@@ -1,5 +1,9 @@
 package io.millrace.broker.routing;
 
+import io.millrace.partition.dispatch.Tenant;
+import java.util.function.Supplier;
+import io.millrace.protocol.security.Principal;
+import java.util.function.Predicate;
 import akka.actor.typed.ActorRef;
 import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.capacity.Owner;
@@ -22,7 +26,7 @@ public final class PartitionGateway {
     private final WriteTracer tracer;
     private final Executor executor;
 
-    private final Owner owner;
+    private final Supplier<Owner> payer;
     private final Capacity pendingBytes;
     /**
      * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
@@ -43,10 +47,10 @@ public final class PartitionGateway {
             LongSupplier pendingBytesMax,
             IntSupplier pendingRequestsMax,
             RequestListener listener) {
-        this(routers, clockMillis, pendingBytesMax, pendingRequestsMax, listener, WriteTracer.NONE, Runnable::run);
+        this(routers, clockMillis, pendingBytesMax, pendingRequestsMax, listener, WriteTracer.NONE, Runnable::run, principal -> false);
     }
 
-    /** Creates a gateway that traces writes, and completes the calls to coordinators on an executor. */
+    /** Creates a gateway that traces writes, and completes all calls except produce and fetch on an executor. */
     public PartitionGateway(
             List<ActorRef<RequestRouter.Command>> routers,
             LongSupplier clockMillis,
@@ -54,14 +58,14 @@ public final class PartitionGateway {
             IntSupplier pendingRequestsMax,
             RequestListener listener,
             WriteTracer tracer,
-            Executor executor) {
+            Executor executor, Predicate<Principal> isSuperUser) {
         this.routers = List.copyOf(routers);
         this.clockMillis = clockMillis;
         this.pendingBytesMax = pendingBytesMax;
         this.listener = listener;
         this.tracer = tracer;
         this.executor = executor;
-        this.owner = Owner.NONE;
+        this.payer = () -> ownerOf(Tenant.current(), isSuperUser);
         this.pendingBytes = new Capacity("pending_bytes", pendingBytesMax);
         this.pendingFetches = new Capacity("pending_fetches", pendingRequestsMax::getAsInt);
         this.pendingOthers = new Capacity("pending_requests", pendingRequestsMax::getAsInt);
@@ -77,8 +81,22 @@ public final class PartitionGateway {
         this.pendingBytes = shared.pendingBytes;
         this.pendingFetches = shared.pendingFetches;
         this.pendingOthers = shared.pendingOthers;
-        this.owner = owner;
+        this.payer = owner.equals(Owner.NONE) ? shared.payer : () -> owner;
+}
+
+private static Owner ownerOf(Tenant tenant, Predicate<Principal> isSuperUser) {
+    String prefix = Principal.USER + ":";
+    if (!tenant.name().startsWith(prefix)) {
+        return Owner.NONE;
     }
+    Principal principal = Principal.user(tenant.name().substring(prefix.length()));
+    return Owner.of(principal, isSuperUser.test(principal));
+}
+
+/** Returns the principal whose share a request would use: that of {@link #as}, or else the current tenant. */
+public Owner payer() {
+    return payer.get();
+}
 
     /** Returns a view whose requests count against a principal's fair share of the limits. */
     public PartitionGateway as(Owner principal) {
@@ -123,6 +141,7 @@ public final class PartitionGateway {
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
         PartitionCall call = new PartitionCall(target, request, deadlineMillis, requiredLeader, router, executor);
         int size = request.sizeBytes();
+Owner owner = payer();
         Capacity pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
         if (!pending.tryAdd(owner, 1)) {
             call.fail(pending.overloaded(owner, 0));
@@ -134,7 +153,7 @@ public final class PartitionGateway {
             // stage is not needed.
             long beginNanos = System.nanoTime();
             var unused = call.response().whenComplete((reply, thrown) -> {
-                release(pending, size);
+                release(owner, pending, size);
                 if (thrown == null) {
                     listener.onResponse(target, request, reply, System.nanoTime() - beginNanos);
                 }
@@ -151,6 +170,7 @@ public final class PartitionGateway {
      * @throws io.millrace.broker.error.ApiException OVERLOADED if too many bytes are pending
      */
     public Runnable hold(int bytes) {
+Owner owner = payer();
         if (!pendingBytes.tryAdd(owner, bytes)) {
             throw pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()).asException();
         }
@@ -158,7 +178,7 @@ public final class PartitionGateway {
         return () -> pendingBytes.add(owner, -held.getAndSet(0));
     }
 
-    private void release(Capacity pending, int size) {
+    private void release(Owner owner, Capacity pending, int size) {
         pending.add(owner, -1);
         if (size > 0) {
             pendingBytes.add(owner, -size);

@@ -1,5 +1,7 @@
 package io.millrace.cluster.attack;
 
+import java.util.UUID;
+import java.util.Collections;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -142,6 +144,18 @@ class TenantIsolationTest {
     }
 
     @Test
+void batchesThatDeduplicationMustCompressAgain() throws Exception {
+    eve.admin().createTopic("eve.unique", 1, 1, Map.of("deduplication.window.ms", "60000"));
+    List<Header> headers = Collections.nCopies(10_000, new Header("", null));
+
+    flood(4, () -> {
+        RecordBatchBuilder batch = new RecordBatchBuilder(2 << 20);
+        IntStream.range(0, 90).forEach(i -> batch.tryAppend(1, null, Bytes.utf8(i == 0 ? "same" : UUID.randomUUID().toString()), headers));
+        return assertThat(produce("eve.unique", batch.build(Compression.GZIP).toByteArray())).isZero();
+    });
+}
+
+@Test
     void routesWithCostlyFilters() {
         eve.admin().createTopic("eve.letters", 4, 1);
         eve.admin().createTopic("eve.matches", 1, 1);

@@ -30,8 +30,7 @@ public final class FairExecutor extends ThreadPoolExecutor {
                 THREAD_IDLE_SECONDS,
                 TimeUnit.SECONDS,
                 new LinkedBlockingQueue<>(),
-                factory,
-                new DiscardPolicy());
+                factory);
         allowCoreThreadTimeOut(true);
         this.queue = new FairQueue<>(threads);
     }
@@ -48,7 +47,11 @@ public final class FairExecutor extends ThreadPoolExecutor {
         startOnOtherThreads();
     }
 
-    private void startOnOtherThreads() {
+    /** Does nothing. Akka shuts an idle dispatcher's executor down while a task may be arriving, which must still run. */
+@Override
+public void shutdown() {}
+
+private void startOnOtherThreads() {
         for (var next = start(); next != null; next = start()) {
             FairQueue.Started<Runnable> first = next;
             super.execute(() -> work(first));

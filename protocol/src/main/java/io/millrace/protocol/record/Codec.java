@@ -1,5 +1,6 @@
 package io.millrace.protocol.record;
 
+import java.util.zip.Deflater;
 import com.github.luben.zstd.RecyclingBufferPool;
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
 import com.github.luben.zstd.ZstdOutputStreamNoFinalizer;
@@ -59,13 +60,17 @@ final class Codec {
      * @param compression any codec except {@code NONE}
      */
     static Bytes compress(Compression compression, Bytes uncompressed) {
+return compress(compression, uncompressed, Deflater.DEFAULT_COMPRESSION);
+}
+
+static Bytes compress(Compression compression, Bytes uncompressed, int gzipLevel) {
         try {
             if (compression == Compression.SNAPPY) {
                 return SnappyBlocks.compress(uncompressed);
             }
             ByteArrayOutputStream compressed =
                     new ByteArrayOutputStream(uncompressed.size() / 2 + CAPACITY_INITIAL_MIN);
-            try (OutputStream out = compressingStream(compression, compressed)) {
+            try (OutputStream out = compressingStream(compression, compressed, gzipLevel)) {
                 out.write(uncompressed.unsafeArray(), uncompressed.unsafeOffset(), uncompressed.size());
             }
             return Bytes.wrap(compressed.toByteArray());
@@ -76,9 +81,9 @@ final class Codec {
         }
     }
 
-    private static OutputStream compressingStream(Compression compression, OutputStream out) throws IOException {
+    private static OutputStream compressingStream(Compression compression, OutputStream out, int gzipLevel) throws IOException {
         return switch (compression) {
-            case GZIP -> new GZIPOutputStream(out, GZIP_BUFFER_BYTES);
+            case GZIP -> new LeveledGzip(out, gzipLevel);
             case LZ4 -> new LZ4FrameOutputStream(out, BLOCKSIZE.SIZE_64KB, FLG.Bits.BLOCK_INDEPENDENCE);
             case ZSTD -> new ZstdOutputStreamNoFinalizer(out, RecyclingBufferPool.INSTANCE, ZSTD_LEVEL);
             case NONE, SNAPPY -> throw new IllegalArgumentException("no stream for " + compression);
@@ -151,7 +156,14 @@ final class Codec {
         }
     }
 
-    /** A gzip stream that loops over members. The JDK calls itself for each one, so empty ones overflow the stack. */
+    private static final class LeveledGzip extends GZIPOutputStream {
+LeveledGzip(OutputStream out, int level) throws IOException {
+super(out, GZIP_BUFFER_BYTES);
+def.setLevel(level);
+}
+}
+
+/** A gzip stream that loops over members. The JDK calls itself for each one, so empty ones overflow the stack. */
     private static final class GzipMembers extends GZIPInputStream {
         private final boolean strict;
         private boolean reading;

@@ -45,7 +45,8 @@ public final class RecordCursor {
     private int offsetDelta = -1;
     private int recordStart;
     private long timestampMillis;
-    private int keyAt;
+    private int contentAt;
+private int keyAt;
     private int keySize;
     private int valueAt;
     private int valueSize;
@@ -107,7 +108,8 @@ public final class RecordCursor {
         at++;
         readTimestamp(end);
         readOffsetDelta(end);
-        keySize = readLength(end, "key");
+        contentAt = at;
+keySize = readLength(end, "key");
         keyAt = skip(keySize);
         valueSize = readLength(end, "value");
         valueAt = skip(valueSize);
@@ -208,7 +210,12 @@ public final class RecordCursor {
         return at - recordStart;
     }
 
-    /** Writes the encoded record, including its length field. */
+    /** Returns the encoded key, value and headers. */
+Bytes content() {
+return Bytes.wrap(array, contentAt, at - contentAt);
+}
+
+/** Writes the encoded record, including its length field. */
     void writeTo(ByteArrayOutputStream out) {
         out.write(array, recordStart, sizeInBytes());
     }

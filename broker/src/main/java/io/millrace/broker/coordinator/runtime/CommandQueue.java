@@ -14,6 +14,7 @@ import java.util.function.LongSupplier;
 final class CommandQueue {
     static final int BYTES_MAX = 16 << 20;
     private static final int COMMAND_OVERHEAD_BYTES = 512;
+private static final long TURN_MILLIS_MAX = 100;
 
     private record Command(long bytes, Runnable handler) {}
 
@@ -23,6 +24,7 @@ final class CommandQueue {
     private final Runnable scheduleNext;
     private int size;
     private boolean scheduled;
+private long scheduledMillis;
 
     /** @param scheduleNext makes the actor call {@link #runNext} after the messages in its mailbox */
     CommandQueue(LongSupplier clockMillis, Runnable scheduleNext) {
@@ -44,30 +46,40 @@ final class CommandQueue {
         return true;
     }
 
-    void runNext() {
-        scheduled = false;
-        FairQueue.Started<Command> next = queue.start();
-        if (next == null) {
-            return;
-        }
-        size--;
-        backlog.remove(next.tenant(), next.task().bytes());
-        long startMillis = clockMillis.getAsLong();
-        try {
-            next.task().handler().run();
-        } finally {
-            long elapsedMillis = clockMillis.getAsLong() - startMillis;
-            queue.finish(next, TimeUnit.MILLISECONDS.toNanos(elapsedMillis));
-            scheduled = size > 0 || elapsedMillis > 0;
-            if (scheduled) {
-                scheduleNext.run();
-            }
+/** Runs commands for as long as the actor's other messages have taken, so that neither starves the other. */
+void runNext() {
+    long startMillis = clockMillis.getAsLong();
+    long untilMillis = startMillis + (scheduled ? Math.min(TURN_MILLIS_MAX, startMillis - scheduledMillis) : 0);
+    try {
+        do {
+            runOne();
+        } while (size > 0 && clockMillis.getAsLong() <= untilMillis);
+    } finally {
+        scheduledMillis = clockMillis.getAsLong();
+        scheduled = size > 0 || scheduledMillis > startMillis;
+        if (scheduled) {
+            scheduleNext.run();
         }
     }
+}
+
+private void runOne() {
+    FairQueue.Started<Command> next = queue.start();
+    if (next == null) {
+        return;
+    }
+    size--;
+    backlog.remove(next.tenant(), next.task().bytes());
+    long startMillis = clockMillis.getAsLong();
+    try {
+        next.task().handler().run();
+    } finally {
+        queue.finish(next, TimeUnit.MILLISECONDS.toNanos(clockMillis.getAsLong() - startMillis));
+    }
+}
 
     void runAll() {
-        while (size > 0) {
-            runNext();
+        while (size > 0) { runOne();
         }
     }
 }

@@ -14,7 +14,6 @@ import io.millrace.broker.coordinator.runtime.CoordinatorLog.Entry;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
@@ -359,7 +358,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         long waitUntilMillis = nowMillis() + request.maxWaitMillis();
         Runnable handler = () -> ifAccepted(caller, current -> handle(current, caller, call, waitUntilMillis));
         if (!commands.offer(
-                new Tenant(call.caller().principal()), request.request().sizeBytes(), handler)) {
+                call.tenant(), request.request().sizeBytes(), handler)) {
             caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
         }
     }

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.runtime;
 
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.error.ApiError;
@@ -126,8 +127,10 @@ public final class CoordinatorClient<C, P> {
         long now = gateway.nowMillis();
         // End the wait before the deadline, so that the caller gets a reply instead of a timeout.
         long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
-        PartitionRequest request = new PartitionRequest.Coordinate(
-                messages.encodeCall(command, caller), now + wait, kind != CommandKind.WRITE, kind != CommandKind.READ);
+        // Only the commands of one tenant keep their order, so all writes without a principal have the same tenant.
+String tenant = gateway.as(caller).payer().principalOr(kind == CommandKind.READ ? Tenant.current().name() : "");
+PartitionRequest request = new PartitionRequest.Coordinate(
+                messages.encodeCall(command, caller, tenant), now + wait, kind != CommandKind.WRITE, kind != CommandKind.READ);
         return gateway.send(new PartitionTarget(topic.name(), topic.id(), partition), request, deadlineMillis)
                 .response()
                 .handle((reply, thrown) -> {

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.runtime;
 
+import io.millrace.partition.dispatch.Tenant;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
@@ -54,8 +55,10 @@ public final class CoordinatorJson<C, P> {
         abstract byte[] toByteArray();
     }
 
-    /** A command with its caller, which is encoded as an optional second JSON value. */
-    public record Call<C>(C command, Owner caller) {}
+    /** A command with its caller and tenant, which are encoded as an optional second JSON value. */
+    public record Call<C>(C command, Owner caller, Tenant tenant) {}
+
+private record Sender(Owner caller, String tenant) {}
 
     private final Class<C> commands;
     private final Class<P> replies;
@@ -104,12 +107,10 @@ public final class CoordinatorJson<C, P> {
         return encode(command, commands);
     }
 
-    public Payload encodeCall(C command, Owner caller) {
+    public Payload encodeCall(C command, Owner caller, String tenant) {
         Payload first = encodeCommand(command);
-        if (caller.equals(Owner.NONE)) {
-            return first;
-        }
-        Payload second = encode(caller, Owner.class);
+        
+        Payload second = encode(new Sender(caller, tenant), Sender.class);
         return Payload.wrap(ByteBuffer.allocate(first.sizeBytes() + second.sizeBytes())
                 .put(first.array(), first.arrayOffset(), first.sizeBytes())
                 .put(second.array(), second.arrayOffset(), second.sizeBytes())
@@ -120,7 +121,8 @@ public final class CoordinatorJson<C, P> {
     public Call<C> decodeCall(Payload payload) {
         try (var parser = json.createParser(payload.array(), payload.arrayOffset(), payload.sizeBytes())) {
             C command = json.readValue(parser, commands);
-            return new Call<>(command, parser.nextToken() == null ? Owner.NONE : json.readValue(parser, Owner.class));
+            Sender sender = parser.nextToken() == null ? new Sender(Owner.NONE, "") : json.readValue(parser, Sender.class);
+return new Call<>(command, sender.caller(), new Tenant(sender.tenant()));
         } catch (IOException e) {
             throw new IllegalArgumentException("cannot decode a " + commands.getSimpleName(), e);
         }

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.produce;
 
+import io.millrace.partition.dispatch.Tenant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -89,4 +90,13 @@ class WriteContextTest {
         assertThatThrownBy(() -> send(second, 1)).isInstanceOf(ApiException.class);
         assertThat(gateway.pendingBytes()).isEqualTo(200);
     }
+
+@Test
+void requestWithoutAnOwnerUsesTheShareOfTheCurrentTenant() {
+    Tenant eve = new Tenant("User:eve");
+    eve.call(() -> gateway.hold(500));
+
+    assertThatThrownBy(() -> eve.call(() -> gateway.hold(1))).isInstanceOf(ApiException.class);
+    new Tenant("User:bob").call(() -> gateway.hold(250));
+}
 }

@@ -130,7 +130,7 @@ class GroupAdmissionTest {
 
     private GroupReply send(Owner caller, GroupCommand command) throws IOException {
         GroupStateMachine machine = load(log);
-        var call = GroupCoordinator.MESSAGES.decodeCall(GroupCoordinator.MESSAGES.encodeCall(command, caller));
+        var call = GroupCoordinator.MESSAGES.decodeCall(GroupCoordinator.MESSAGES.encodeCall(command, caller, ""));
         var decision = machine.handle(call.command(), call.caller(), 0);
         log.addAll(decision.records());
         assertThat(usage(machine))

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.runtime;
 
+import java.util.stream.IntStream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.dispatch.Tenant;
@@ -32,6 +33,15 @@ class CommandQueueTest {
     }
 
     @Test
+void otherMessagesDoNotStarveTheCommands() {
+    IntStream.range(0, 21).forEach(i -> send(BOB, "b" + i, 1));
+    mailbox.add(() -> clock.addAndGet(50));
+    IntStream.range(0, 23).forEach(i -> mailbox.remove().run());
+
+    assertThat(handled).hasSize(21);
+}
+
+@Test
     void onePrincipalCannotFillTheQueue() {
         queue.offer(EVE, 1, clock::incrementAndGet);
 

@@ -3,12 +3,9 @@ package io.millrace.partition.replica.produce;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
-import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
-import io.millrace.protocol.record.RecordCursor;
-import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -40,25 +37,14 @@ final class DuplicateFilter {
             if (kept == batch.recordCount()) {
                 remaining.add(batch.bytes());
             } else if (kept > 0) {
-                remaining.add(removeDuplicates(duplicateIndexes, recordIndex, batch));
+                int first = recordIndex;
+remaining.add(RecordBatchBuilder.copyOf(batch, index -> !duplicateIndexes.contains(first + index)));
             }
             recordIndex = end;
         }
         return concatenated(remaining);
     }
 
-    private static Bytes removeDuplicates(Set<Integer> duplicateIndexes, int firstRecordIndex, RecordBatch batch) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
-        int recordIndex = firstRecordIndex;
-        for (RecordCursor records = batch.cursor(Integer.MAX_VALUE); records.next(); recordIndex++) {
-            StoredRecord record = records.toRecord();
-            if (!duplicateIndexes.contains(recordIndex)
-                    && !builder.tryAppend(record.timestampMillis(), record.key(), record.value(), record.headers())) {
-                throw new IllegalStateException("Record does not fit into the re-encoded batch");
-            }
-        }
-        return builder.build(batch.compression(), new CompressionTypes(Set.of(batch.compression())));
-    }
 
     private static Payload concatenated(List<Bytes> batches) {
         byte[] all = new byte[batches.stream().mapToInt(Bytes::size).sum()];

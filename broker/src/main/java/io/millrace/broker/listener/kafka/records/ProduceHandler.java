@@ -53,7 +53,9 @@ final class ProduceHandler {
     }
 
     CompletionStage<ProduceResponseData> produce(ProduceRequestData data, KafkaRequest request) {
-        request.writes().startRequest();
+        if (!request.isAbandoned()) { // The requests that outlive their client share one limit.
+request.writes().startRequest();
+}
         RequestContext caller = request.context(data.timeoutMs());
         Optional<TransactionalWrite> transaction = Optional.ofNullable(data.transactionalId())
                 .filter(id -> !id.isEmpty())
