@@ -10,7 +10,7 @@ import java.util.function.Supplier;
  * The party that pays for work on a {@link FairExecutor}, usually a principal (decision 062).
  *
  * <p>Each thread has a current tenant, like gRPC's {@code Context}. A task inherits the tenant of the code that submits
- * it. The tenant affects only scheduling, and must never be used for authorization.
+ * it. The tenant affects only fair shares, and must never be used for authorization.
  */
 public record Tenant(String name) implements Comparable<Tenant> {
 
