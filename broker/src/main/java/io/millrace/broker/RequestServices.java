@@ -262,7 +262,8 @@ final class RequestServices {
                 () -> liveSettings.get().clientListener().pendingRequestsMax(),
                 resources.metrics().requests(),
                 startTracer(),
-                ClientDispatchers.requests(context.getSystem()), resources.authorizer(shared.metadata()::current)::isSuperUser);
+                ClientDispatchers.requests(context.getSystem()),
+                resources.authorizer(shared.metadata()::current)::isSuperUser);
     }
 
     private WriteTracer startTracer() {

@@ -1,18 +1,18 @@
 package io.millrace.broker.routing;
 
-import io.millrace.partition.dispatch.Tenant;
-import java.util.function.Supplier;
-import io.millrace.protocol.security.Principal;
-import java.util.function.Predicate;
 import akka.actor.typed.ActorRef;
 import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.capacity.Owner;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.protocol.security.Principal;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /**
  * The entry point for requests to partitions. It admits requests up to its limits, rejects the rest, and passes each
@@ -47,7 +47,15 @@ public final class PartitionGateway {
             LongSupplier pendingBytesMax,
             IntSupplier pendingRequestsMax,
             RequestListener listener) {
-        this(routers, clockMillis, pendingBytesMax, pendingRequestsMax, listener, WriteTracer.NONE, Runnable::run, principal -> false);
+        this(
+                routers,
+                clockMillis,
+                pendingBytesMax,
+                pendingRequestsMax,
+                listener,
+                WriteTracer.NONE,
+                Runnable::run,
+                principal -> false);
     }
 
     /** Creates a gateway that traces writes, and completes all calls except produce and fetch on an executor. */
@@ -58,7 +66,8 @@ public final class PartitionGateway {
             IntSupplier pendingRequestsMax,
             RequestListener listener,
             WriteTracer tracer,
-            Executor executor, Predicate<Principal> isSuperUser) {
+            Executor executor,
+            Predicate<Principal> isSuperUser) {
         this.routers = List.copyOf(routers);
         this.clockMillis = clockMillis;
         this.pendingBytesMax = pendingBytesMax;
@@ -82,21 +91,21 @@ public final class PartitionGateway {
         this.pendingFetches = shared.pendingFetches;
         this.pendingOthers = shared.pendingOthers;
         this.payer = owner.equals(Owner.NONE) ? shared.payer : () -> owner;
-}
-
-private static Owner ownerOf(Tenant tenant, Predicate<Principal> isSuperUser) {
-    String prefix = Principal.USER + ":";
-    if (!tenant.name().startsWith(prefix)) {
-        return Owner.NONE;
     }
-    Principal principal = Principal.user(tenant.name().substring(prefix.length()));
-    return Owner.of(principal, isSuperUser.test(principal));
-}
 
-/** Returns the principal whose share a request would use: that of {@link #as}, or else the current tenant. */
-public Owner payer() {
-    return payer.get();
-}
+    private static Owner ownerOf(Tenant tenant, Predicate<Principal> isSuperUser) {
+        String prefix = Principal.USER + ":";
+        if (!tenant.name().startsWith(prefix)) {
+            return Owner.NONE;
+        }
+        Principal principal = Principal.user(tenant.name().substring(prefix.length()));
+        return Owner.of(principal, isSuperUser.test(principal));
+    }
+
+    /** Returns the principal whose share a request would use: that of {@link #as}, or else the current tenant. */
+    public Owner payer() {
+        return payer.get();
+    }
 
     /** Returns a view whose requests count against a principal's fair share of the limits. */
     public PartitionGateway as(Owner principal) {
@@ -141,7 +150,7 @@ public Owner payer() {
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
         PartitionCall call = new PartitionCall(target, request, deadlineMillis, requiredLeader, router, executor);
         int size = request.sizeBytes();
-Owner owner = payer();
+        Owner owner = payer();
         Capacity pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
         if (!pending.tryAdd(owner, 1)) {
             call.fail(pending.overloaded(owner, 0));
@@ -170,7 +179,7 @@ Owner owner = payer();
      * @throws io.millrace.broker.error.ApiException OVERLOADED if too many bytes are pending
      */
     public Runnable hold(int bytes) {
-Owner owner = payer();
+        Owner owner = payer();
         if (!pendingBytes.tryAdd(owner, bytes)) {
             throw pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()).asException();
         }

@@ -1,7 +1,5 @@
 package io.millrace.cluster.attack;
 
-import java.util.UUID;
-import java.util.Collections;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -31,11 +29,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -144,18 +144,25 @@ class TenantIsolationTest {
     }
 
     @Test
-void batchesThatDeduplicationMustCompressAgain() throws Exception {
-    eve.admin().createTopic("eve.unique", 1, 1, Map.of("deduplication.window.ms", "60000"));
-    List<Header> headers = Collections.nCopies(10_000, new Header("", null));
+    void batchesThatDeduplicationMustCompressAgain() throws Exception {
+        eve.admin().createTopic("eve.unique", 1, 1, Map.of("deduplication.window.ms", "60000"));
+        List<Header> headers = Collections.nCopies(10_000, new Header("", null));
 
-    flood(4, () -> {
-        RecordBatchBuilder batch = new RecordBatchBuilder(2 << 20);
-        IntStream.range(0, 90).forEach(i -> batch.tryAppend(1, null, Bytes.utf8(i == 0 ? "same" : UUID.randomUUID().toString()), headers));
-        return assertThat(produce("eve.unique", batch.build(Compression.GZIP).toByteArray())).isZero();
-    });
-}
+        flood(4, () -> {
+            RecordBatchBuilder batch = new RecordBatchBuilder(2 << 20);
+            IntStream.range(0, 90)
+                    .forEach(i -> batch.tryAppend(
+                            1,
+                            null,
+                            Bytes.utf8(i == 0 ? "same" : UUID.randomUUID().toString()),
+                            headers));
+            return assertThat(
+                            produce("eve.unique", batch.build(Compression.GZIP).toByteArray()))
+                    .isZero();
+        });
+    }
 
-@Test
+    @Test
     void routesWithCostlyFilters() {
         eve.admin().createTopic("eve.letters", 4, 1);
         eve.admin().createTopic("eve.matches", 1, 1);

@@ -24,13 +24,7 @@ public final class FairExecutor extends ThreadPoolExecutor {
     }
 
     FairExecutor(int threads, ThreadFactory factory) {
-        super(
-                threads,
-                threads,
-                THREAD_IDLE_SECONDS,
-                TimeUnit.SECONDS,
-                new LinkedBlockingQueue<>(),
-                factory);
+        super(threads, threads, THREAD_IDLE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), factory);
         allowCoreThreadTimeOut(true);
         this.queue = new FairQueue<>(threads);
     }
@@ -48,10 +42,10 @@ public final class FairExecutor extends ThreadPoolExecutor {
     }
 
     /** Does nothing. Akka shuts an idle dispatcher's executor down while a task may be arriving, which must still run. */
-@Override
-public void shutdown() {}
+    @Override
+    public void shutdown() {}
 
-private void startOnOtherThreads() {
+    private void startOnOtherThreads() {
         for (var next = start(); next != null; next = start()) {
             FairQueue.Started<Runnable> first = next;
             super.execute(() -> work(first));

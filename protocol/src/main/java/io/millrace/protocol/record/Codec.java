@@ -1,6 +1,5 @@
 package io.millrace.protocol.record;
 
-import java.util.zip.Deflater;
 import com.github.luben.zstd.RecyclingBufferPool;
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
 import com.github.luben.zstd.ZstdOutputStreamNoFinalizer;
@@ -15,6 +14,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.zip.Deflater;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 import net.jpountz.lz4.LZ4FrameInputStream;
@@ -60,10 +60,10 @@ final class Codec {
      * @param compression any codec except {@code NONE}
      */
     static Bytes compress(Compression compression, Bytes uncompressed) {
-return compress(compression, uncompressed, Deflater.DEFAULT_COMPRESSION);
-}
+        return compress(compression, uncompressed, Deflater.DEFAULT_COMPRESSION);
+    }
 
-static Bytes compress(Compression compression, Bytes uncompressed, int gzipLevel) {
+    static Bytes compress(Compression compression, Bytes uncompressed, int gzipLevel) {
         try {
             if (compression == Compression.SNAPPY) {
                 return SnappyBlocks.compress(uncompressed);
@@ -81,7 +81,8 @@ static Bytes compress(Compression compression, Bytes uncompressed, int gzipLevel
         }
     }
 
-    private static OutputStream compressingStream(Compression compression, OutputStream out, int gzipLevel) throws IOException {
+    private static OutputStream compressingStream(Compression compression, OutputStream out, int gzipLevel)
+            throws IOException {
         return switch (compression) {
             case GZIP -> new LeveledGzip(out, gzipLevel);
             case LZ4 -> new LZ4FrameOutputStream(out, BLOCKSIZE.SIZE_64KB, FLG.Bits.BLOCK_INDEPENDENCE);
@@ -157,13 +158,13 @@ static Bytes compress(Compression compression, Bytes uncompressed, int gzipLevel
     }
 
     private static final class LeveledGzip extends GZIPOutputStream {
-LeveledGzip(OutputStream out, int level) throws IOException {
-super(out, GZIP_BUFFER_BYTES);
-def.setLevel(level);
-}
-}
+        LeveledGzip(OutputStream out, int level) throws IOException {
+            super(out, GZIP_BUFFER_BYTES);
+            def.setLevel(level);
+        }
+    }
 
-/** A gzip stream that loops over members. The JDK calls itself for each one, so empty ones overflow the stack. */
+    /** A gzip stream that loops over members. The JDK calls itself for each one, so empty ones overflow the stack. */
     private static final class GzipMembers extends GZIPInputStream {
         private final boolean strict;
         private boolean reading;

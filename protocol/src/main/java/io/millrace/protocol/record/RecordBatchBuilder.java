@@ -1,8 +1,5 @@
 package io.millrace.protocol.record;
 
-import java.util.Set;
-import java.util.function.IntPredicate;
-import java.util.zip.Deflater;
 import static io.millrace.protocol.record.BatchLayout.putInt;
 import static io.millrace.protocol.record.BatchLayout.putLong;
 import static io.millrace.protocol.record.BatchLayout.putShort;
@@ -10,6 +7,9 @@ import static io.millrace.protocol.record.BatchLayout.putShort;
 import io.millrace.protocol.Bytes;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import java.util.zip.Deflater;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +43,7 @@ public final class RecordBatchBuilder {
     private int baseSequence = RecordBatch.NO_SEQUENCE;
     private int attributes;
     private int gzipLevel = Deflater.DEFAULT_COMPRESSION;
-private boolean built;
+    private boolean built;
 
     /**
      * Creates an empty batch.
@@ -102,7 +102,7 @@ private boolean built;
             return false;
         }
         startRecord(body, timestampMillis);
-write(key, value, headers);
+        write(key, value, headers);
         return true;
     }
 
@@ -239,7 +239,8 @@ write(key, value, headers);
             return false;
         }
         int uncompressedSize = end - BatchLayout.RECORDS;
-        Bytes compressed = Codec.compress(preferred, Bytes.wrap(array, BatchLayout.RECORDS, uncompressedSize), gzipLevel);
+        Bytes compressed =
+                Codec.compress(preferred, Bytes.wrap(array, BatchLayout.RECORDS, uncompressedSize), gzipLevel);
         if (compressed.size() >= uncompressedSize && !mandatory) {
             return false;
         }
@@ -252,44 +253,44 @@ write(key, value, headers);
     }
 
     /**
- * Copies some records into a batch with consecutive offsets, the same codec and no producer. It costs about as much as
- * validating the batch did, because it creates no objects for headers and uses gzip's fastest level.
- *
- * @param keep tests the index of a record in the batch, and must accept at least one
- */
-public static Bytes copyOf(RecordBatch batch, IntPredicate keep) {
-    RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
-    builder.gzipLevel = Deflater.BEST_SPEED;
-    RecordCursor records = batch.cursor(Integer.MAX_VALUE);
-    for (int index = 0; records.next(); index++) {
-        if (keep.test(index)) {
-            builder.appendEncoded(records.timestampMillis(), records.content());
+     * Copies some records into a batch with consecutive offsets, the same codec and no producer. It costs about as much as
+     * validating the batch did, because it creates no objects for headers and uses gzip's fastest level.
+     *
+     * @param keep tests the index of a record in the batch, and must accept at least one
+     */
+    public static Bytes copyOf(RecordBatch batch, IntPredicate keep) {
+        RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
+        builder.gzipLevel = Deflater.BEST_SPEED;
+        RecordCursor records = batch.cursor(Integer.MAX_VALUE);
+        for (int index = 0; records.next(); index++) {
+            if (keep.test(index)) {
+                builder.appendEncoded(records.timestampMillis(), records.content());
+            }
         }
+        return builder.build(batch.compression(), new CompressionTypes(Set.of(batch.compression())));
     }
-    return builder.build(batch.compression(), new CompressionTypes(Set.of(batch.compression())));
-}
 
-private void appendEncoded(long timestampMillis, Bytes content) {
-    long timestampDelta = count == 0 ? 0 : timestampMillis - baseTimestampMillis;
-    startRecord(1L + Varint.sizeOf(timestampDelta) + Varint.sizeOf(offsetCount) + content.size(), timestampMillis);
-    content.copyTo(array, end);
-    end += content.size();
-}
-
-/** Counts a record, and writes the fields before its key. */
-private void startRecord(long body, long timestampMillis) {
-    ensureCapacity((int) (end + withLength(body)));
-    if (count++ == 0) {
-        baseTimestampMillis = timestampMillis;
+    private void appendEncoded(long timestampMillis, Bytes content) {
+        long timestampDelta = count == 0 ? 0 : timestampMillis - baseTimestampMillis;
+        startRecord(1L + Varint.sizeOf(timestampDelta) + Varint.sizeOf(offsetCount) + content.size(), timestampMillis);
+        content.copyTo(array, end);
+        end += content.size();
     }
-    maxTimestampMillis = Math.max(maxTimestampMillis, timestampMillis);
-    end = Varint.write(array, end, body);
-    array[end++] = 0; // Attributes.
-    end = Varint.write(array, end, timestampMillis - baseTimestampMillis);
-    end = Varint.write(array, end, offsetCount++);
-}
 
-private void write(@Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
+    /** Counts a record, and writes the fields before its key. */
+    private void startRecord(long body, long timestampMillis) {
+        ensureCapacity((int) (end + withLength(body)));
+        if (count++ == 0) {
+            baseTimestampMillis = timestampMillis;
+        }
+        maxTimestampMillis = Math.max(maxTimestampMillis, timestampMillis);
+        end = Varint.write(array, end, body);
+        array[end++] = 0; // Attributes.
+        end = Varint.write(array, end, timestampMillis - baseTimestampMillis);
+        end = Varint.write(array, end, offsetCount++);
+    }
+
+    private void write(@Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
         end = writeBytes(end, key);
         end = writeBytes(end, value);
         end = Varint.write(array, end, headers.size());

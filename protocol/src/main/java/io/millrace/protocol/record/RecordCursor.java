@@ -46,7 +46,7 @@ public final class RecordCursor {
     private int recordStart;
     private long timestampMillis;
     private int contentAt;
-private int keyAt;
+    private int keyAt;
     private int keySize;
     private int valueAt;
     private int valueSize;
@@ -109,7 +109,7 @@ private int keyAt;
         readTimestamp(end);
         readOffsetDelta(end);
         contentAt = at;
-keySize = readLength(end, "key");
+        keySize = readLength(end, "key");
         keyAt = skip(keySize);
         valueSize = readLength(end, "value");
         valueAt = skip(valueSize);
@@ -211,11 +211,11 @@ keySize = readLength(end, "key");
     }
 
     /** Returns the encoded key, value and headers. */
-Bytes content() {
-return Bytes.wrap(array, contentAt, at - contentAt);
-}
+    Bytes content() {
+        return Bytes.wrap(array, contentAt, at - contentAt);
+    }
 
-/** Writes the encoded record, including its length field. */
+    /** Writes the encoded record, including its length field. */
     void writeTo(ByteArrayOutputStream out) {
         out.write(array, recordStart, sizeInBytes());
     }

@@ -14,7 +14,7 @@ import java.util.function.LongSupplier;
 final class CommandQueue {
     static final int BYTES_MAX = 16 << 20;
     private static final int COMMAND_OVERHEAD_BYTES = 512;
-private static final long TURN_MILLIS_MAX = 100;
+    private static final long TURN_MILLIS_MAX = 100;
 
     private record Command(long bytes, Runnable handler) {}
 
@@ -24,7 +24,7 @@ private static final long TURN_MILLIS_MAX = 100;
     private final Runnable scheduleNext;
     private int size;
     private boolean scheduled;
-private long scheduledMillis;
+    private long scheduledMillis;
 
     /** @param scheduleNext makes the actor call {@link #runNext} after the messages in its mailbox */
     CommandQueue(LongSupplier clockMillis, Runnable scheduleNext) {
@@ -46,40 +46,41 @@ private long scheduledMillis;
         return true;
     }
 
-/** Runs commands for as long as the actor's other messages have taken, so that neither starves the other. */
-void runNext() {
-    long startMillis = clockMillis.getAsLong();
-    long untilMillis = startMillis + (scheduled ? Math.min(TURN_MILLIS_MAX, startMillis - scheduledMillis) : 0);
-    try {
-        do {
-            runOne();
-        } while (size > 0 && clockMillis.getAsLong() <= untilMillis);
-    } finally {
-        scheduledMillis = clockMillis.getAsLong();
-        scheduled = size > 0 || scheduledMillis > startMillis;
-        if (scheduled) {
-            scheduleNext.run();
+    /** Runs commands for as long as the actor's other messages have taken, so that neither starves the other. */
+    void runNext() {
+        long startMillis = clockMillis.getAsLong();
+        long untilMillis = startMillis + (scheduled ? Math.min(TURN_MILLIS_MAX, startMillis - scheduledMillis) : 0);
+        try {
+            do {
+                runOne();
+            } while (size > 0 && clockMillis.getAsLong() <= untilMillis);
+        } finally {
+            scheduledMillis = clockMillis.getAsLong();
+            scheduled = size > 0 || scheduledMillis > startMillis;
+            if (scheduled) {
+                scheduleNext.run();
+            }
         }
     }
-}
 
-private void runOne() {
-    FairQueue.Started<Command> next = queue.start();
-    if (next == null) {
-        return;
+    private void runOne() {
+        FairQueue.Started<Command> next = queue.start();
+        if (next == null) {
+            return;
+        }
+        size--;
+        backlog.remove(next.tenant(), next.task().bytes());
+        long startMillis = clockMillis.getAsLong();
+        try {
+            next.task().handler().run();
+        } finally {
+            queue.finish(next, TimeUnit.MILLISECONDS.toNanos(clockMillis.getAsLong() - startMillis));
+        }
     }
-    size--;
-    backlog.remove(next.tenant(), next.task().bytes());
-    long startMillis = clockMillis.getAsLong();
-    try {
-        next.task().handler().run();
-    } finally {
-        queue.finish(next, TimeUnit.MILLISECONDS.toNanos(clockMillis.getAsLong() - startMillis));
-    }
-}
 
     void runAll() {
-        while (size > 0) { runOne();
+        while (size > 0) {
+            runOne();
         }
     }
 }

@@ -357,8 +357,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
         long waitUntilMillis = nowMillis() + request.maxWaitMillis();
         Runnable handler = () -> ifAccepted(caller, current -> handle(current, caller, call, waitUntilMillis));
-        if (!commands.offer(
-                call.tenant(), request.request().sizeBytes(), handler)) {
+        if (!commands.offer(call.tenant(), request.request().sizeBytes(), handler)) {
             caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
         }
     }

@@ -1,6 +1,5 @@
 package io.millrace.broker.coordinator.runtime;
 
-import io.millrace.partition.dispatch.Tenant;
 import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.error.ApiError;
@@ -10,6 +9,7 @@ import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
@@ -128,9 +128,14 @@ public final class CoordinatorClient<C, P> {
         // End the wait before the deadline, so that the caller gets a reply instead of a timeout.
         long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
         // Only the commands of one tenant keep their order, so all writes without a principal have the same tenant.
-String tenant = gateway.as(caller).payer().principalOr(kind == CommandKind.READ ? Tenant.current().name() : "");
-PartitionRequest request = new PartitionRequest.Coordinate(
-                messages.encodeCall(command, caller, tenant), now + wait, kind != CommandKind.WRITE, kind != CommandKind.READ);
+        String tenant = gateway.as(caller)
+                .payer()
+                .principalOr(kind == CommandKind.READ ? Tenant.current().name() : "");
+        PartitionRequest request = new PartitionRequest.Coordinate(
+                messages.encodeCall(command, caller, tenant),
+                now + wait,
+                kind != CommandKind.WRITE,
+                kind != CommandKind.READ);
         return gateway.send(new PartitionTarget(topic.name(), topic.id(), partition), request, deadlineMillis)
                 .response()
                 .handle((reply, thrown) -> {

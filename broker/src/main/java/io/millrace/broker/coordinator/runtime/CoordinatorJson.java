@@ -1,6 +1,5 @@
 package io.millrace.broker.coordinator.runtime;
 
-import io.millrace.partition.dispatch.Tenant;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
@@ -14,6 +13,7 @@ import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
@@ -58,7 +58,7 @@ public final class CoordinatorJson<C, P> {
     /** A command with its caller and tenant, which are encoded as an optional second JSON value. */
     public record Call<C>(C command, Owner caller, Tenant tenant) {}
 
-private record Sender(Owner caller, String tenant) {}
+    private record Sender(Owner caller, String tenant) {}
 
     private final Class<C> commands;
     private final Class<P> replies;
@@ -109,7 +109,7 @@ private record Sender(Owner caller, String tenant) {}
 
     public Payload encodeCall(C command, Owner caller, String tenant) {
         Payload first = encodeCommand(command);
-        
+
         Payload second = encode(new Sender(caller, tenant), Sender.class);
         return Payload.wrap(ByteBuffer.allocate(first.sizeBytes() + second.sizeBytes())
                 .put(first.array(), first.arrayOffset(), first.sizeBytes())
@@ -121,8 +121,9 @@ private record Sender(Owner caller, String tenant) {}
     public Call<C> decodeCall(Payload payload) {
         try (var parser = json.createParser(payload.array(), payload.arrayOffset(), payload.sizeBytes())) {
             C command = json.readValue(parser, commands);
-            Sender sender = parser.nextToken() == null ? new Sender(Owner.NONE, "") : json.readValue(parser, Sender.class);
-return new Call<>(command, sender.caller(), new Tenant(sender.tenant()));
+            Sender sender =
+                    parser.nextToken() == null ? new Sender(Owner.NONE, "") : json.readValue(parser, Sender.class);
+            return new Call<>(command, sender.caller(), new Tenant(sender.tenant()));
         } catch (IOException e) {
             throw new IllegalArgumentException("cannot decode a " + commands.getSimpleName(), e);
         }

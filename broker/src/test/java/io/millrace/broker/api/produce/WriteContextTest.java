@@ -1,6 +1,5 @@
 package io.millrace.broker.api.produce;
 
-import io.millrace.partition.dispatch.Tenant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,6 +16,7 @@ import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestListener;
 import io.millrace.broker.routing.RequestRouter;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.raft.model.Payload;
 import java.util.List;
 import java.util.OptionalInt;
@@ -91,12 +91,12 @@ class WriteContextTest {
         assertThat(gateway.pendingBytes()).isEqualTo(200);
     }
 
-@Test
-void requestWithoutAnOwnerUsesTheShareOfTheCurrentTenant() {
-    Tenant eve = new Tenant("User:eve");
-    eve.call(() -> gateway.hold(500));
+    @Test
+    void requestWithoutAnOwnerUsesTheShareOfTheCurrentTenant() {
+        Tenant eve = new Tenant("User:eve");
+        eve.call(() -> gateway.hold(500));
 
-    assertThatThrownBy(() -> eve.call(() -> gateway.hold(1))).isInstanceOf(ApiException.class);
-    new Tenant("User:bob").call(() -> gateway.hold(250));
-}
+        assertThatThrownBy(() -> eve.call(() -> gateway.hold(1))).isInstanceOf(ApiException.class);
+        new Tenant("User:bob").call(() -> gateway.hold(250));
+    }
 }

@@ -1,6 +1,5 @@
 package io.millrace.broker.coordinator.runtime;
 
-import java.util.stream.IntStream;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.dispatch.Tenant;
@@ -9,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class CommandQueueTest {
@@ -33,15 +33,15 @@ class CommandQueueTest {
     }
 
     @Test
-void otherMessagesDoNotStarveTheCommands() {
-    IntStream.range(0, 21).forEach(i -> send(BOB, "b" + i, 1));
-    mailbox.add(() -> clock.addAndGet(50));
-    IntStream.range(0, 23).forEach(i -> mailbox.remove().run());
+    void otherMessagesDoNotStarveTheCommands() {
+        IntStream.range(0, 21).forEach(i -> send(BOB, "b" + i, 1));
+        mailbox.add(() -> clock.addAndGet(50));
+        IntStream.range(0, 23).forEach(i -> mailbox.remove().run());
 
-    assertThat(handled).hasSize(21);
-}
+        assertThat(handled).hasSize(21);
+    }
 
-@Test
+    @Test
     void onePrincipalCannotFillTheQueue() {
         queue.offer(EVE, 1, clock::incrementAndGet);
 

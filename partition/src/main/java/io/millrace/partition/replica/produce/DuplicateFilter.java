@@ -38,13 +38,12 @@ final class DuplicateFilter {
                 remaining.add(batch.bytes());
             } else if (kept > 0) {
                 int first = recordIndex;
-remaining.add(RecordBatchBuilder.copyOf(batch, index -> !duplicateIndexes.contains(first + index)));
+                remaining.add(RecordBatchBuilder.copyOf(batch, index -> !duplicateIndexes.contains(first + index)));
             }
             recordIndex = end;
         }
         return concatenated(remaining);
     }
-
 
     private static Payload concatenated(List<Bytes> batches) {
         byte[] all = new byte[batches.stream().mapToInt(Bytes::size).sum()];

@@ -54,8 +54,8 @@ final class ProduceHandler {
 
     CompletionStage<ProduceResponseData> produce(ProduceRequestData data, KafkaRequest request) {
         if (!request.isAbandoned()) { // The requests that outlive their client share one limit.
-request.writes().startRequest();
-}
+            request.writes().startRequest();
+        }
         RequestContext caller = request.context(data.timeoutMs());
         Optional<TransactionalWrite> transaction = Optional.ofNullable(data.transactionalId())
                 .filter(id -> !id.isEmpty())
