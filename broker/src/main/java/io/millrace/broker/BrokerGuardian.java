@@ -157,7 +157,13 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         : new BindFailed(
                                 "millrace.client (" + settings.clientListener().address() + ")", failure));
         context.pipeToSelf(
-                ManagementServer.bind(system, settings, backend.authenticator(), backend.access(), resources.tls()),
+                ManagementServer.bind(
+                        system,
+                        settings,
+                        backend.authenticator(),
+                        backend.access(),
+                        resources.tls(),
+                        resources.metrics().capacities()),
                 (binding, failure) -> failure == null
                         ? Event.HTTP_PORT_BOUND
                         : new BindFailed("millrace.http (" + settings.http().address() + ")", failure));

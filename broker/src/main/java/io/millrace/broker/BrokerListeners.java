@@ -91,6 +91,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
         clients.connections().setQuota(apis.quotas().connections(), apis.quotas()::owner);
         clients.connections().registerCapacities(capacities);
         capacities.register(grpc::usage);
+        capacities.register(grpc::queueUsage);
         capacities.register(queues.backlog()::usage);
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {

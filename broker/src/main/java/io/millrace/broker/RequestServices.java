@@ -138,7 +138,7 @@ final class RequestServices {
                 .connect(new SchedulerEffects(
                         topics::metadata, payloads, producer, topicChanges, core.backgroundWork()));
         SchedulerClient schedulers = new SchedulerClient(topics::metadata, gateway, topicChanges, payloads);
-        registerClusterCapacities(schedulers);
+        registerClusterCapacities(schedulers, topicChanges, inspection);
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax(), quotas::owner);
 
@@ -201,12 +201,15 @@ final class RequestServices {
         core.shares().connect(metadata, reader, producer, controller, access);
     }
 
-    private void registerClusterCapacities(SchedulerClient schedulers) {
+    private void registerClusterCapacities(
+            SchedulerClient schedulers, ControllerClient controller, InspectionService inspection) {
         CapacityRegistry registry = resources.metrics().capacities();
+        registry.register(controller::usage);
+        registry.register(inspection::usage);
         Supplier<ClusterMetadata> metadata = shared.metadata()::current;
         registry.register(
                 () -> schedulers.usage(metadata.get(), settings.scheduling().pendingMax()));
-        registry.register(() -> PartitionShares.of(metadata.get(), "").usage());
+        registry.register(() -> PartitionShares.of(metadata.get()).usage());
     }
 
     private Authenticator newAuthenticator() {
@@ -307,7 +310,8 @@ final class RequestServices {
                         ReplicaInspector.create(core.replicas()),
                         "replica-inspector",
                         DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)),
-                behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()));
+                behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()),
+                ClientDispatchers.requests(system));
     }
 
     private HealthService startHealthChecks(InspectionService inspection) {

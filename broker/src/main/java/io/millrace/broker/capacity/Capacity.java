@@ -57,6 +57,15 @@ public final class Capacity {
         return allowed;
     }
 
+    /** Like {@link #tryAdd}, but an owner's only request may exceed the share, which can be smaller than a request. */
+    public synchronized boolean tryAddRequest(Owner owner, long amount) {
+        if (heldBy(owner) > 0 || amount > limit.getAsLong() - used) {
+            return tryAdd(owner, amount);
+        }
+        add(owner, amount);
+        return true;
+    }
+
     /**
      * Counts an amount that is in use only temporarily, such as by a request.
      *

@@ -1,6 +1,10 @@
 package io.millrace.broker.capacity;
 
+import io.millrace.broker.error.ApiError;
 import io.millrace.partition.dispatch.Tenant;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /**
  * The limit on the work that waits for a pool of threads. Each tenant has a fair share, which it may exceed by one task,
@@ -27,6 +31,20 @@ public final class WorkBacklog {
 
     public void remove(Tenant tenant, long amount) {
         capacity.add(ownerOf(tenant), -amount);
+    }
+
+    /** Counts an operation of the current tenant until it completes. Above the share, it fails without starting. */
+    public <T> CompletionStage<T> track(long amount, ApiError full, Supplier<CompletionStage<T>> operation) {
+        Tenant tenant = Tenant.current();
+        if (!tryAdd(tenant, amount)) {
+            return CompletableFuture.failedFuture(full.asException());
+        }
+        try {
+            return operation.get().whenComplete((result, thrown) -> remove(tenant, amount));
+        } catch (RuntimeException e) {
+            remove(tenant, amount);
+            throw e;
+        }
     }
 
     public long limit() {

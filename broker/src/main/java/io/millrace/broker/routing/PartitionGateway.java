@@ -154,7 +154,7 @@ public final class PartitionGateway {
         Capacity pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
         if (!pending.tryAdd(owner, 1)) {
             call.fail(pending.overloaded(owner, 0));
-        } else if (size > 0 && !pendingBytes.tryAdd(owner, size)) {
+        } else if (size > 0 && !pendingBytes.tryAddRequest(owner, size)) {
             pending.add(owner, -1);
             call.fail(pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()));
         } else {
@@ -180,7 +180,7 @@ public final class PartitionGateway {
      */
     public Runnable hold(int bytes) {
         Owner owner = payer();
-        if (!pendingBytes.tryAdd(owner, bytes)) {
+        if (!pendingBytes.tryAddRequest(owner, bytes)) {
             throw pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()).asException();
         }
         AtomicInteger held = new AtomicInteger(bytes);

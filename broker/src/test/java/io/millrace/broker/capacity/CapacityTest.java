@@ -51,6 +51,13 @@ class CapacityTest {
         assertThat(registry.fullest()).extracting(CapacityUsage::used).containsExactly(0L);
     }
 
+    @Test
+    void onlyRequestMayExceedTheShareButNotTheTotal() {
+        assertThat(capacity.tryAddRequest(EVE, 80)).isTrue();
+        assertThat(capacity.tryAddRequest(EVE, 1)).isFalse();
+        assertThat(capacity.tryAddRequest(BOB, 21)).isFalse();
+    }
+
     private int takeAll(Owner owner) {
         int taken = 0;
         while (capacity.tryAdd(owner, 1)) {

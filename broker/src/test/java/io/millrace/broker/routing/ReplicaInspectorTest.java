@@ -9,6 +9,7 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -21,7 +22,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -124,5 +130,29 @@ class ReplicaInspectorTest {
                 .hasSize(1_000)
                 .allSatisfy((replica, status) -> assertThat(status).isEmpty());
         assertThat(inspect(List.of()).join()).isEmpty();
+    }
+
+    @Test
+    void clientsShareTheInspectionsAndContinueAsTheirTenant() throws InterruptedException {
+        BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+        Set<Tenant> tenants = ConcurrentHashMap.newKeySet();
+        var service =
+                new InspectionService(new LeaderView(), KIT.system().deadLetters(), inspector, behavior -> {}, task -> {
+                    tenants.add(Tenant.current());
+                    tasks.add(task);
+                });
+        Supplier<Boolean> admitted = () -> !service.inspectForClient(100_000, List::of, TIMEOUT)
+                .toCompletableFuture()
+                .isDone();
+        Tenant eve = new Tenant("eve");
+        Tenant bob = new Tenant("bob");
+
+        assertThat(Stream.of(eve, eve, eve, bob).map(tenant -> tenant.call(admitted)))
+                .containsExactly(true, true, false, true);
+        for (int i = 0; i < 3; i++) {
+            tasks.take().run();
+        }
+        assertThat(tenants).containsOnly(eve, bob);
+        assertThat(service.usage().used()).isZero();
     }
 }

@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +59,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
 
     private @Nullable ChannelHandlerContext context;
     private ReceiveMemoryPool.@Nullable Account account;
+    private @Nullable Supplier<?> holder;
     private @Nullable Future<?> timer;
     private boolean stopped;
     private boolean paused;
@@ -307,6 +309,11 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         }
     }
 
+    /** Sets the holder of the memory, which is the peer's address by default. Call it before the first read. */
+    public void chargeTo(Supplier<?> memoryHolder) {
+        holder = memoryHolder;
+    }
+
     private ReceiveMemoryPool.Account account() {
         if (account == null) {
             ChannelHandlerContext ctx = context();
@@ -314,7 +321,8 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
                     ? remote.getAddress()
                     : InetAddress.getLoopbackAddress();
             // Evict at once if possible: one pass of the event loop can read from thousands of connections.
-            account = pool.open(peer, () -> EventLoops.run(ctx.executor(), this::onEvicted));
+            account = pool.open(
+                    holder != null ? holder : () -> peer, () -> EventLoops.run(ctx.executor(), this::onEvicted));
         }
         return account;
     }

@@ -9,26 +9,28 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The memory limit for the partly received frames of one port.
  *
  * <p>A full pool does not reject the newcomer, because stalled connections could then block all others. It evicts
- * accounts of the address that holds the most memory, starting with the one that has waited longest for the end of a
- * frame. The frames of a well-behaved sender complete quickly, so it is served even if it shares its address with an
- * attacker.
+ * accounts of the principal or address that holds the most memory, starting with the one that has waited longest for
+ * the end of a frame. The frames of a well-behaved sender complete quickly, so it is served even if it shares its
+ * address with an attacker.
  *
  * <p>Thread-safe.
  */
 public final class ReceiveMemoryPool {
-    /** The accounts of one address that hold memory, oldest first. */
+    /** The accounts of one principal or address that hold memory, oldest first. */
     private static final class Holders {
         final Set<Account> accounts = new LinkedHashSet<>();
         long bytes;
     }
 
     private final long bytesMax;
-    private final Map<InetAddress, Holders> holdersByAddress = new HashMap<>();
+    private final Map<Object, Holders> groups = new HashMap<>();
     private long usedBytes;
 
     /** Creates a pool. It must be at least as large as the largest frame, or that frame can never be received. */
@@ -46,7 +48,12 @@ public final class ReceiveMemoryPool {
      *     Account#charge}, without a lock held
      */
     public Account open(InetAddress peer, Runnable onEvicted) {
-        return new Account(peer, onEvicted);
+        return open(() -> peer, onEvicted);
+    }
+
+    /** Opens an account whose holder can change. Each charge and release reads the holder, under the pool's lock. */
+    public Account open(Supplier<?> holder, Runnable onEvicted) {
+        return new Account(holder, onEvicted);
     }
 
     /** Returns the bytes that all accounts hold. */
@@ -59,19 +66,20 @@ public final class ReceiveMemoryPool {
     }
 
     private Account nextVictim() {
-        Holders largest = Collections.max(holdersByAddress.values(), Comparator.comparingLong(each -> each.bytes));
+        Holders largest = Collections.max(groups.values(), Comparator.comparingLong(each -> each.bytes));
         return largest.accounts.iterator().next();
     }
 
     /** The memory that one connection or stream holds. */
     public final class Account implements AutoCloseable {
-        private final InetAddress peer;
+        private final Supplier<?> holder;
         private final Runnable onEvicted;
+        private @Nullable Object chargedHolder;
         private long heldBytes;
         private boolean closed;
 
-        private Account(InetAddress peer, Runnable onEvicted) {
-            this.peer = peer;
+        private Account(Supplier<?> holder, Runnable onEvicted) {
+            this.holder = holder;
             this.onEvicted = onEvicted;
         }
 
@@ -118,9 +126,16 @@ public final class ReceiveMemoryPool {
             }
         }
 
-        private void add(long bytes) {
+        private void add(long addedBytes) {
+            long bytes = addedBytes;
+            Object current = holder.get();
+            if (!current.equals(chargedHolder)) {
+                bytes += heldBytes;
+                releaseAll();
+                chargedHolder = current;
+            }
             if (bytes > 0) {
-                Holders holders = holdersByAddress.computeIfAbsent(peer, address -> new Holders());
+                Holders holders = groups.computeIfAbsent(current, key -> new Holders());
                 holders.accounts.add(this);
                 holders.bytes += bytes;
                 heldBytes += bytes;
@@ -129,13 +144,13 @@ public final class ReceiveMemoryPool {
         }
 
         private void releaseAll() {
-            Holders holders = holdersByAddress.get(peer);
+            Holders holders = groups.get(chargedHolder);
             if (holders != null && holders.accounts.remove(this)) {
                 holders.bytes -= heldBytes;
                 usedBytes -= heldBytes;
                 heldBytes = 0;
                 if (holders.accounts.isEmpty()) {
-                    holdersByAddress.remove(peer);
+                    groups.remove(chargedHolder);
                 }
             }
         }

@@ -6,6 +6,7 @@ import io.millrace.partition.net.ReceiveMemoryPool.Account;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 
 class ReceiveMemoryPoolTest {
@@ -53,5 +54,20 @@ class ReceiveMemoryPoolTest {
         holding("closed", 1, 40).close();
         assertThat(pool.bytes()).isZero();
         assertThat(evicted).isEmpty();
+    }
+
+    @Test
+    void accountLeavesItsAddressWhenItAuthenticates() {
+        AtomicReference<Object> holder = new AtomicReference<>(new InetSocketAddress("127.0.0.1", 0).getAddress());
+        Account bob = pool.open(holder::get, () -> evicted.add("bob"));
+        bob.charge(10);
+        holder.set("User:bob");
+        bob.charge(0);
+        holding("eve", 1, 90);
+        holding("newcomer", 1, 5);
+        bob.close();
+
+        assertThat(evicted).containsExactly("eve");
+        assertThat(pool.bytes()).isEqualTo(5);
     }
 }

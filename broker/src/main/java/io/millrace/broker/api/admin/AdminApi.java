@@ -40,6 +40,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** The operations that administer topics. */
 public final class AdminApi {
@@ -60,6 +61,7 @@ public final class AdminApi {
     private final LiveSettings settings;
     private final RecordDeletion recordDeletion;
     private final TopicAutoCreator autoCreator;
+    private final PartitionShares partitionShares = new PartitionShares();
 
     public AdminApi(
             AccessControl access,
@@ -119,8 +121,11 @@ public final class AdminApi {
                                 request.getReplicationFactor() == USE_DEFAULT ? 0 : request.getReplicationFactor(),
                                 assignment(request.getAssignmentList()),
                                 settings.get().topicDefaults().applyTo(request.getSettingsMap()),
-                                PartitionShares.allowance(
-                                        topics, request.getName(), partitionCount(request), access.owner(context)),
+                                partitionShares.allowance(
+                                        topics::metadata,
+                                        request.getName(),
+                                        partitionCount(request),
+                                        access.owner(context)),
                                 dryRun,
                                 timeout))
                 .thenApply(topic ->
@@ -206,8 +211,11 @@ public final class AdminApi {
                                 request.getResetSettingsList(),
                                 request.getPartitions(),
                                 assignment(request.getAssignmentList()),
-                                PartitionShares.allowance(
-                                        topics, request.getName(), request.getPartitions(), access.owner(context)),
+                                partitionShares.allowance(
+                                        topics::metadata,
+                                        request.getName(),
+                                        request.getPartitions(),
+                                        access.owner(context)),
                                 dryRun,
                                 timeout))
                 .thenApply(
@@ -285,22 +293,25 @@ public final class AdminApi {
         TopicMetadata topic = topics.topic(request.getName());
         Duration timeout = timeout(context);
         Duration inspectionTimeout = timeout.compareTo(DESCRIBE_TIMEOUT_MAX) < 0 ? timeout : DESCRIBE_TIMEOUT_MAX;
-        Topic described = MetadataConversions.topic(topic, leaders);
-        List<ReplicaId> leaderReplicas = described.getPartitionsList().stream()
-                .filter(Partition::hasLeader)
-                .map(p -> new ReplicaId(topic.name(), topic.id(), p.getPartition(), p.getLeader()))
-                .toList();
-        return inspection.inspect(leaderReplicas, inspectionTimeout).thenApply(statuses -> {
-            Map<Integer, PartitionStatus> byPartition = new HashMap<>();
-            statuses.forEach(
-                    (replica, reported) -> reported.ifPresent(status -> byPartition.put(replica.partition(), status)));
-            DescribeTopicResponse.Builder response =
-                    DescribeTopicResponse.newBuilder().setTopic(described);
-            for (int i = 0; i < described.getPartitionsCount(); i++) {
-                response.addPartitions(state(i, Optional.ofNullable(byPartition.get(i))));
-            }
-            return response.build();
-        });
+        Topic.Builder described = Topic.newBuilder();
+        Supplier<List<ReplicaId>> leaderReplicas =
+                () -> described.mergeFrom(MetadataConversions.topic(topic, leaders)).getPartitionsList().stream()
+                        .filter(Partition::hasLeader)
+                        .map(p -> new ReplicaId(topic.name(), topic.id(), p.getPartition(), p.getLeader()))
+                        .toList();
+        return inspection
+                .inspectForClient(topic.partitionCount(), leaderReplicas, inspectionTimeout)
+                .thenApply(statuses -> {
+                    Map<Integer, PartitionStatus> byPartition = new HashMap<>();
+                    statuses.forEach((replica, reported) ->
+                            reported.ifPresent(status -> byPartition.put(replica.partition(), status)));
+                    DescribeTopicResponse.Builder response =
+                            DescribeTopicResponse.newBuilder().setTopic(described);
+                    for (int i = 0; i < described.getPartitionsCount(); i++) {
+                        response.addPartitions(state(i, Optional.ofNullable(byPartition.get(i))));
+                    }
+                    return response.build();
+                });
     }
 
     private static PartitionState state(int partition, Optional<PartitionStatus> leader) {

@@ -335,15 +335,18 @@ public final class InspectionApi {
                 replicas.add(new ReplicaId(name, topic.id(), number, broker));
             }
         }
-        return sources.inspection().inspect(replicas, TIMEOUT).thenApply(statuses -> {
-            List<PartitionStatus> responses =
-                    statuses.values().stream().flatMap(Optional::stream).toList();
-            SortedMap<Integer, Long> byBroker = new TreeMap<>();
-            responses.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
-            long bytes =
-                    responses.stream().mapToLong(PartitionStatus::sizeBytes).sum();
-            return new TopicDisk(name, bytes, byBroker, replicas.size() - responses.size());
-        });
+        return sources.inspection()
+                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
+                .thenApply(statuses -> {
+                    List<PartitionStatus> responses =
+                            statuses.values().stream().flatMap(Optional::stream).toList();
+                    SortedMap<Integer, Long> byBroker = new TreeMap<>();
+                    responses.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
+                    long bytes = responses.stream()
+                            .mapToLong(PartitionStatus::sizeBytes)
+                            .sum();
+                    return new TopicDisk(name, bytes, byBroker, replicas.size() - responses.size());
+                });
     }
 
     /**
@@ -378,7 +381,7 @@ public final class InspectionApi {
                         .mapToObj(number -> new ReplicaId(topic.name(), topic.id(), number, broker)))
                 .toList();
         return sources.inspection()
-                .inspect(replicas, TIMEOUT)
+                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
                 .thenApply(statuses -> new LocalReplicas(
                         settings.dataDir().toAbsolutePath(),
                         sources.disk().state().freeBytes(),
@@ -391,11 +394,13 @@ public final class InspectionApi {
     private CompletionStage<SortedMap<Integer, Optional<PartitionStatus>>> inspect(
             Collection<Integer> brokers, IntFunction<ReplicaId> replicaOn) {
         List<ReplicaId> request = brokers.stream().map(replicaOn::apply).toList();
-        return sources.inspection().inspect(request, TIMEOUT).thenApply(statuses -> {
-            SortedMap<Integer, Optional<PartitionStatus>> byBroker = new TreeMap<>();
-            statuses.forEach((replica, status) -> byBroker.put(replica.brokerId(), status));
-            return byBroker;
-        });
+        return sources.inspection()
+                .inspectForClient(request.size(), () -> request, TIMEOUT)
+                .thenApply(statuses -> {
+                    SortedMap<Integer, Optional<PartitionStatus>> byBroker = new TreeMap<>();
+                    statuses.forEach((replica, status) -> byBroker.put(replica.brokerId(), status));
+                    return byBroker;
+                });
     }
 
     /** Returns the leader. If two replicas claim to lead, the one with the higher term wins. */

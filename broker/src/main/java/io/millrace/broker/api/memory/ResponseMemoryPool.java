@@ -57,6 +57,11 @@ public final class ResponseMemoryPool {
         return capacity;
     }
 
+    /** Returns whether more than 40% is in use. One principal can reach that, because its share is half. */
+    public boolean isScarce() {
+        return bytes() > bytesMax.getAsLong() / 5 * 2;
+    }
+
     public long bytes() {
         return capacity.used();
     }
@@ -174,8 +179,15 @@ public final class ResponseMemoryPool {
          */
         public void resize(long size) {
             synchronized (ResponseMemoryPool.this) {
-                hold(size, size > held ? availableFor(account, held) : 0);
+                hold(size, size > held ? availableToComplete() : 0);
             }
+        }
+
+        /** A principal's only response may exceed the share, which can be smaller than one batch. */
+        private long availableToComplete() {
+            return !account.owner().exempt() && capacity.heldBy(account.owner()) == held
+                    ? bytesMax.getAsLong() - bytes()
+                    : availableFor(account, held);
         }
 
         public void release() {

@@ -4,6 +4,8 @@ import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
+import io.millrace.broker.capacity.CapacityUsage;
+import io.millrace.broker.capacity.WorkBacklog;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.controller.api.ControllerCommand;
@@ -43,6 +45,13 @@ public final class ControllerClient {
     /** The limit on checks of the local metadata. One or two are normally enough, but the metadata may be stalled. */
     private static final int APPLIED_CHECKS_MAX = 400;
 
+    /** The limit on this broker's requests, well below the 1,000 that the controller queues for all brokers. */
+    static final int REQUESTS_MAX = 256;
+
+    private static final ApiError BUSY = new ApiError.ControllerUnavailable(
+            "the caller has used its fair share of the " + REQUESTS_MAX + " controller_requests; retry later");
+
+    private final WorkBacklog inFlight = new WorkBacklog("controller_requests", REQUESTS_MAX);
     private final ActorSystem<?> system;
     private final ActorRef<ControllerCommand> controller;
     private final LongSupplier appliedIndex;
@@ -300,6 +309,10 @@ public final class ControllerClient {
                 });
     }
 
+    public CapacityUsage usage() {
+        return inFlight.usage();
+    }
+
     @FunctionalInterface
     private interface Request {
         ControllerCommand of(long timeoutMillis, ActorRef<ControllerReply> replyTo);
@@ -315,6 +328,11 @@ public final class ControllerClient {
      * @param retryRequest the request for all attempts after the first
      */
     private CompletionStage<ControllerReply> ask(
+            String topic, Duration timeout, Request request, Request retryRequest) {
+        return inFlight.track(1, BUSY, () -> send(topic, timeout, request, retryRequest));
+    }
+
+    private CompletionStage<ControllerReply> send(
             String topic, Duration timeout, Request request, Request retryRequest) {
         Call call = new Call(topic, System.nanoTime() + timeout.toNanos(), retryRequest);
         Cancellable timeoutTask = system.scheduler()

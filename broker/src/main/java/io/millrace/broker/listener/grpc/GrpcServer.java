@@ -171,8 +171,7 @@ public final class GrpcServer implements ClientProtocol {
                 (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CALL),
                 apis.authenticator(),
                 thrown -> GrpcErrors.trailersOf(thrown, apis.errors()),
-                () -> apis.responseMemory().bytes()
-                        > live.get().clientListener().responseBytesMax() / 2,
+                apis.responseMemory()::isScarce,
                 ClientDispatchers.requests(system),
                 SystemMaterializer.get(system).materializer());
     }
@@ -227,5 +226,9 @@ public final class GrpcServer implements ClientProtocol {
 
     public CapacityUsage usage() {
         return transport.usage();
+    }
+
+    public CapacityUsage queueUsage() {
+        return transport.queueUsage();
     }
 }

@@ -23,6 +23,8 @@ import com.typesafe.config.Config;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.capacity.CapacityRegistry;
+import io.millrace.broker.capacity.WorkBacklog;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.error.ApiError;
@@ -54,6 +56,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+import java.util.stream.StreamSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,6 +79,9 @@ public final class ManagementServer {
     private static final AttributeKey<Session> SESSION = AttributeKey.create("millrace-session", Session.class);
 
     private static final int BODY_BYTES_MAX = 1 << 20;
+
+    /** An estimate of the heap that a request occupies without its headers and body. */
+    private static final int REQUEST_OVERHEAD_BYTES = 16 << 10;
 
     /**
      * The limits of the port.
@@ -103,6 +110,7 @@ public final class ManagementServer {
     private final AccessControl access;
     private final Limits limits;
     private final ReceiveMemoryPool bodies;
+    final WorkBacklog queued;
     private final RateLimitedLog evictions = new RateLimitedLog(LOG);
 
     /** The open connections and the principal of their last request, least recently used first. */
@@ -124,6 +132,7 @@ public final class ManagementServer {
         this.access = access;
         this.limits = limits;
         this.bodies = new ReceiveMemoryPool(limits.bodiesBytesMax());
+        this.queued = new WorkBacklog("queued_http_bytes", 2 * limits.bodiesBytesMax());
     }
 
     /** Opens the port. It stays open until the actor system terminates. */
@@ -132,7 +141,8 @@ public final class ManagementServer {
             BrokerSettings settings,
             Authenticator authenticator,
             AccessControl access,
-            Optional<BrokerTls> tls) {
+            Optional<BrokerTls> tls,
+            CapacityRegistry capacities) {
         var routes = AkkaManagement.get(system).getRoutes().handler(system);
         BrowserSessions sessions = system.settings()
                 .setup()
@@ -140,15 +150,10 @@ public final class ManagementServer {
                 .orElseThrow()
                 .components()
                 .sessions();
-        return new ManagementServer(
-                        system,
-                        routes,
-                        new HostFilter(settings),
-                        authenticator,
-                        sessions,
-                        access,
-                        Limits.of(settings.akka()))
-                .bind(settings.http().address(), tls);
+        var server = new ManagementServer(
+                system, routes, new HostFilter(settings), authenticator, sessions, access, Limits.of(settings.akka()));
+        capacities.register(server.queued::usage);
+        return server.bind(settings.http().address(), tls);
     }
 
     CompletionStage<InetSocketAddress> bind(HostPort address, Optional<BrokerTls> tls) {
@@ -213,6 +218,10 @@ public final class ManagementServer {
         return session;
     }
 
+    private synchronized boolean isOpen(KillSwitch connection) {
+        return connections.containsKey(connection);
+    }
+
     private synchronized void forget(KillSwitch connection) {
         connections.remove(connection);
     }
@@ -237,7 +246,7 @@ public final class ManagementServer {
                 .thenCompose(this::authenticate)
                 .thenApply(session -> assign(connection, session))
                 .handle((session, thrown) -> thrown == null
-                        ? receiveAndRoute(request.addAttribute(SESSION, session))
+                        ? receiveAndRoute(request.addAttribute(SESSION, session), connection)
                         : CompletableFuture.completedFuture(rejection(request, ApiException.unwrap(thrown))))
                 .thenCompose(response -> response);
     }
@@ -267,19 +276,37 @@ public final class ManagementServer {
                 : response.addHeader(Connection.create("close"));
     }
 
-    private CompletionStage<HttpResponse> receiveAndRoute(HttpRequest request) {
-        Executor executor = PROBES.contains(request.getUri().path())
-                ? Runnable::run
-                : callerOf(request).tenant(authenticator).on(ClientDispatchers.requests(system));
+    private CompletionStage<HttpResponse> receiveAndRoute(HttpRequest request, KillSwitch connection) {
         return receiveBody(request)
-                .handleAsync(
-                        (body, thrown) -> thrown == null
-                                ? route(request.withEntity(
-                                        HttpEntities.create(request.entity().getContentType(), body)))
-                                : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))),
-                        executor)
+                .handle((body, thrown) -> thrown == null
+                        ? enqueue(
+                                request.withEntity(
+                                        HttpEntities.create(request.entity().getContentType(), body)),
+                                connection)
+                        : CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(thrown))))
                 .thenCompose(response -> response)
                 .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown)));
+    }
+
+    /** Routes a complete request on the request dispatcher. It counts while it waits, even if its connection closes. */
+    private CompletionStage<HttpResponse> enqueue(HttpRequest request, KillSwitch connection) {
+        if (PROBES.contains(request.getUri().path())) {
+            return route(request);
+        }
+        long bytes = REQUEST_OVERHEAD_BYTES
+                + request.entity().getContentLengthOption().orElse(0)
+                + StreamSupport.stream(request.getHeaders().spliterator(), false)
+                        .mapToLong(header -> header.value().length())
+                        .sum();
+        ApiError full = new ApiError.Overloaded("the caller has used its fair share of queued_http_bytes", 0);
+        Supplier<CompletionStage<HttpResponse>> task = () -> isOpen(connection)
+                ? route(request)
+                : CompletableFuture.completedFuture(malformed("its connection is closed"));
+        Executor executor = ClientDispatchers.requests(system);
+        return callerOf(request)
+                .tenant(authenticator)
+                .call(() -> queued.track(bytes, full, () -> CompletableFuture.supplyAsync(task, executor)))
+                .thenCompose(response -> response);
     }
 
     private CompletionStage<HttpResponse> route(HttpRequest request) {
@@ -302,8 +329,12 @@ public final class ManagementServer {
             return CompletableFuture.completedFuture(strict.getData());
         }
         SharedKillSwitch eviction = KillSwitches.shared("http-body");
+        RequestContext caller = callerOf(request);
+        Object holder = caller.principal().equals(Principal.ANONYMOUS)
+                ? caller.connection().remoteAddress().getAddress()
+                : caller.principal();
         ReceiveMemoryPool.Account account = bodies.open(
-                callerOf(request).connection().remoteAddress().getAddress(),
+                () -> holder,
                 () -> eviction.abort(
                         new ApiError.Overloaded("too many request bodies are being received", limits.bodiesBytesMax())
                                 .asException()));

@@ -81,12 +81,13 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         this.connection = connection;
         this.service = service;
         this.authenticator = new KafkaAuthenticator(service.authenticator(), service.errors(), connection, this::admit);
-        this.memory = connection.receiveMemory().open(connection.remoteAddress().getAddress(), this::onEvicted);
+        this.memory = connection.receiveMemory().open(connection::memoryHolder, this::onEvicted);
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(),
                 connection.receiveTimeout(),
                 this::frameBytesMax,
                 BoundedFrameDecoder.OversizePolicy.CLOSE);
+        decoder.chargeTo(connection::memoryHolder);
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
         this.dispatcher = new KafkaDispatcher(service, connection, authenticator, memory, responses);
         this.requests = new FrameQueue(

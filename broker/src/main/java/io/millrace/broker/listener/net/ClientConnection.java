@@ -71,6 +71,12 @@ public final class ClientConnection {
         return registry.receiveMemory();
     }
 
+    /** Returns the holder of this connection's receive memory: its principal, or its address while it has none. */
+    public Object memoryHolder() {
+        Owner first = owner;
+        return first == null || first.principal().isEmpty() ? remoteAddress.getAddress() : first.principal();
+    }
+
     /** Returns the deadline of a partly received frame. */
     public Duration receiveTimeout() {
         return limits.receiveTimeout();

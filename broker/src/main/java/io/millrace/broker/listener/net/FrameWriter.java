@@ -193,7 +193,7 @@ public final class FrameWriter {
 
     private void chargeBacklog() {
         if (account == null) {
-            account = connection.receiveMemory().open(connection.remoteAddress().getAddress(), this::onEvicted);
+            account = connection.receiveMemory().open(connection::memoryHolder, this::onEvicted);
         }
         long additionalBytes = chunkBytes + (long) queue.size() * RESPONSE_OVERHEAD_BYTES - chargedBytes;
         if (additionalBytes > 0) {

@@ -44,8 +44,7 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
 
     TlsRecordDecoder(ClientConnection connection) {
         this.connection = connection;
-        this.account =
-                connection.receiveMemory().open(connection.remoteAddress().getAddress(), this::onEvicted);
+        this.account = connection.receiveMemory().open(connection::memoryHolder, this::onEvicted);
     }
 
     void onHandshakeCompleted() {

@@ -88,6 +88,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.queuedBytesMax = queues.backlog().limit();
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
+        decoder.chargeTo(connection::memoryHolder);
         this.requests =
                 new FrameQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);

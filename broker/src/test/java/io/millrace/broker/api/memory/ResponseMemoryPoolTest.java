@@ -143,4 +143,16 @@ class ResponseMemoryPoolTest {
         accounts.forEach(ResponseMemoryPool.Account::close);
         assertThat(pool.capacity().usage().fraction()).isZero();
     }
+
+    @Test
+    void onePrincipalMakesMemoryScarceAndItsOnlyResponseMayExceedItsShare() {
+        var shared = new ResponseMemoryPool(() -> MIB, principal -> Owner.ofAccount("User:eve"));
+        ResponseMemoryPool.Reservation only = shared.open("a").newReservation();
+        only.reserve(MIB);
+        assertThat(shared.isScarce()).isFalse();
+        only.resize(MIB / 2);
+        assertThat(shared.isScarce()).isTrue();
+        only.resize(MIB - 1);
+        assertThatThrownBy(() -> shared.open("b").newReservation().resize(1)).isInstanceOf(ApiException.class);
+    }
 }

@@ -11,9 +11,11 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.partition.dispatch.Tenant;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
@@ -34,6 +36,23 @@ class ControllerClientTest {
     @AfterAll
     static void stop() {
         akka.shutdownTestKit();
+    }
+
+    @Test
+    void oneTenantCannotFillTheControllersQueue() {
+        Supplier<CompletableFuture<Void>> delete =
+                () -> client.delete("orders", LONG).toCompletableFuture();
+        Tenant eve = new Tenant("eve");
+        var first = eve.call(delete);
+        for (int i = 1; i < ControllerClient.REQUESTS_MAX / 2; i++) {
+            assertThat(eve.call(delete)).isNotDone();
+        }
+        assertThat(eve.call(delete)).isCompletedExceptionally();
+
+        next().replyTo().tell(new ControllerReply.TopicDeleted("orders", 7, 8));
+        assertThat(first).succeedsWithin(LONG);
+        assertThat(eve.call(delete)).isNotDone();
+        assertThat(new Tenant("bob").call(delete)).isNotDone();
     }
 
     @Test

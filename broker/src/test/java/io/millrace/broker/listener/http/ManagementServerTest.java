@@ -16,6 +16,7 @@ import io.millrace.broker.security.audit.AuditLog;
 import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.security.tls.TlsFixture;
+import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -67,15 +68,22 @@ class ManagementServerTest {
 
     private static int bind(
             int connectionsMax, Duration requestInterval, Duration bodyTimeout, Optional<BrokerTls> tls) {
+        return bind(newServer(connectionsMax, requestInterval, bodyTimeout), tls);
+    }
+
+    private static ManagementServer newServer(int connectionsMax, Duration requestInterval, Duration bodyTimeout) {
         return new ManagementServer(
-                        KIT.system(),
-                        request -> CompletableFuture.completedFuture(HttpResponse.create()),
-                        new HostFilter(SETTINGS),
-                        Authenticator.DISABLED,
-                        new BrowserSessions("test", () -> 0),
-                        new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
-                        new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19))
-                .bind(new HostPort("127.0.0.1", 0), tls)
+                KIT.system(),
+                request -> CompletableFuture.completedFuture(HttpResponse.create()),
+                new HostFilter(SETTINGS),
+                Authenticator.DISABLED,
+                new BrowserSessions("test", () -> 0),
+                new AccessControl(Authorizer.ALLOW_ALL, new AuditLog(1, line -> {}, () -> {})),
+                new ManagementServer.Limits(connectionsMax, requestInterval, bodyTimeout, 3 << 19));
+    }
+
+    private static int bind(ManagementServer server, Optional<BrokerTls> tls) {
+        return server.bind(new HostPort("127.0.0.1", 0), tls)
                 .toCompletableFuture()
                 .join()
                 .getPort();
@@ -149,6 +157,18 @@ class ManagementServerTest {
         assertThat(status(PORT, post(1 << 20, 1 << 20))).isEqualTo(200);
         assertThat(status(PORT, post(2 << 20, (1 << 20) + 1))).isEqualTo(413);
         assertThat(status(bind(100, LONG, SHORT), post(10, 5))).isEqualTo(408);
+    }
+
+    @Test
+    void fullQueueRejectsRequestsButNotProbes() throws IOException {
+        ManagementServer server = newServer(100, LONG, LONG);
+        int port = bind(server, Optional.empty());
+        assertThat(status(port, post(10, 10))).isEqualTo(200);
+        assertThat(server.queued.usage().used()).isZero();
+
+        server.queued.tryAdd(Tenant.BROKER, server.queued.limit());
+        assertThat(status(port, post(10, 10))).isEqualTo(429);
+        assertThat(status(port, get("/ready", "localhost"))).isEqualTo(200);
     }
 
     @Test

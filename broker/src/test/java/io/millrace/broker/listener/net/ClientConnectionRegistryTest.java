@@ -3,6 +3,7 @@ package io.millrace.broker.listener.net;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -152,6 +153,18 @@ class ClientConnectionRegistryTest {
         first.finishAndReleaseAll();
         assertThat(registry.limitReached()).isEmpty();
         assertThat(connect(SECOND).isOpen()).isTrue();
+    }
+
+    @Test
+    void receiveMemoryCountsForThePrincipalOnceItIsKnown() {
+        EmbeddedChannel channel = connect(FIRST, "TEST");
+        ClientConnection connection = installed.get(0);
+        connection.setOwner(Owner.NONE);
+        assertThat(connection.memoryHolder())
+                .isEqualTo(connection.remoteAddress().getAddress());
+        connection.setOwner(Owner.ofAccount("User:bob"));
+        assertThat(connection.memoryHolder()).isEqualTo("User:bob");
+        channel.finishAndReleaseAll();
     }
 
     private EmbeddedChannel connect(String address, String... pieces) {

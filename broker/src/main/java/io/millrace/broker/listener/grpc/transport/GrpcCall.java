@@ -18,6 +18,7 @@ import io.millrace.broker.security.Session;
 import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.protocol.security.Principal;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -27,6 +28,7 @@ import io.netty.handler.codec.http2.Http2Stream;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +65,9 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     private final AtomicBoolean windowUpdateScheduled = new AtomicBoolean();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
 
+    /** Cleared when the call ends, so that a queued task retains neither the headers nor the connection. */
+    private final AtomicReference<Runnable> queuedHandler = new AtomicReference<>(() -> {});
+
     private @Nullable Receiving receiving;
     private long receiveStartNanos;
 
@@ -70,7 +75,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     private @Nullable Consumer<Session> pendingInvocation;
 
     /** Null until the caller is authenticated. */
-    private @Nullable Session session;
+    private volatile @Nullable Session session;
 
     private boolean streamsRequests;
     private boolean usesConnection;
@@ -83,9 +88,16 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         this.stream = stream;
         this.transport = transport;
         this.options = transport.options();
-        this.account = client.receiveMemory()
-                .open(client.remoteAddress().getAddress(), () -> connection.execute(this::onEvicted));
+        this.account = client.receiveMemory().open(this::memoryHolder, () -> connection.execute(this::onEvicted));
         this.response = new ResponseWriter(connection, stream, account, options, this::stopReceiving);
+    }
+
+    /** A proxy can send the calls of different principals over one connection. */
+    private Object memoryHolder() {
+        Session caller = session;
+        return caller == null || caller.principal().equals(Principal.ANONYMOUS)
+                ? client.memoryHolder()
+                : caller.principal().toString();
     }
 
     void start(Http2Headers headers) {
@@ -154,6 +166,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
 
     private void proceedAs(Session caller) {
         session = caller;
+        account.charge(0); // moves the bytes received so far to the principal
+
         Consumer<Session> invocation = pendingInvocation;
         pendingInvocation = null;
         if (invocation != null) {
@@ -165,7 +179,10 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         pendingInvocation = authenticated -> {
             RequestContext caller = RequestContext.of(authenticated, new ConnectionId(client.remoteAddress()));
             Tenant tenant = caller.tenant(options.authenticator());
-            tenant.on(options.handlerExecutor()).execute(() -> invoke(method, caller, request, entity));
+            queuedHandler.set(() -> invoke(method, caller, request, entity));
+            if (!transport.submit(tenant, queuedHandler)) {
+                fail(new ApiError.Overloaded("the caller has used its fair share of queued_grpc_calls", 0));
+            }
         };
         if (session != null) {
             proceedAs(session);
@@ -271,6 +288,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         stopReceiving();
         response.onStreamClosed();
         account.close();
+        queuedHandler.set(() -> {});
         ended.complete(null);
     }
 

@@ -76,7 +76,7 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
         this.authenticator = authenticator;
         this.account = client.receiveMemory()
                 .open(
-                        client.remoteAddress().getAddress(),
+                        client::memoryHolder,
                         () -> client.close(
                                 CloseCause.MEMORY_LIMIT,
                                 "millrace.client.receive-memory is full, and it has waited longest for a frame"));

@@ -5,16 +5,19 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.stream.Materializer;
 import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.capacity.Owner;
+import io.millrace.broker.capacity.WorkBacklog;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionAuthenticator;
 import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.partition.dispatch.Tenant;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -22,6 +25,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -57,6 +61,7 @@ public final class GrpcTransport implements ClientProtocol {
 
     private final Map<String, Route> routes;
     private final Options options;
+    private final WorkBacklog queued;
     private final Set<GrpcConnectionHandler> connections = ConcurrentHashMap.newKeySet();
     private final AtomicInteger openCalls = new AtomicInteger();
     private final CompletableFuture<Void> drained = new CompletableFuture<>();
@@ -67,6 +72,7 @@ public final class GrpcTransport implements ClientProtocol {
                 .collect(Collectors.toMap(
                         GrpcMethod::path, method -> new Route(method, HttpRequest.POST(method.path()))));
         this.options = options;
+        this.queued = new WorkBacklog("queued_grpc_calls", options.callsMax());
     }
 
     @Override
@@ -158,6 +164,22 @@ public final class GrpcTransport implements ClientProtocol {
 
     public CapacityUsage usage() {
         return new CapacityUsage("grpc_calls", openCalls.get(), options.callsMax(), "", 0);
+    }
+
+    public CapacityUsage queueUsage() {
+        return queued.usage();
+    }
+
+    /** Queues a handler, unless the tenant has used up its share. It counts even after its call has been reset. */
+    boolean submit(Tenant tenant, AtomicReference<Runnable> handler) {
+        if (!queued.tryAdd(tenant, 1)) {
+            return false;
+        }
+        tenant.on(options.handlerExecutor()).execute(() -> {
+            queued.remove(tenant, 1);
+            Objects.requireNonNull(handler.getAndSet(() -> {})).run();
+        });
+        return true;
     }
 
     void onCallOpened() {

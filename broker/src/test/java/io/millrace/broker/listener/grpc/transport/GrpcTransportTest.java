@@ -148,6 +148,20 @@ class GrpcTransportTest {
     }
 
     @Test
+    void endedCallsCountUntilTheyLeaveTheQueue() {
+        port.holdsHandlers = true;
+        for (int i = 0; i < EmbeddedGrpcPort.CALLS_MAX / 2; i++) {
+            client.call(STREAM, message(0, 9, new byte[8])); // is queued, and then fails
+        }
+        assertThat(errorOf(client.call(UNARY, SMALL))).isEqualTo("Overloaded");
+        connect().call(UNARY, SMALL);
+
+        port.runHandlers();
+        assertThat(port.invocations).hasSize(1);
+        assertThat(port.transport.queueUsage().used()).isZero();
+    }
+
+    @Test
     void numberOfHeadersIsLimited() {
         Http2Headers headers = headersFor(UNARY);
         while (headers.size() < GrpcCall.HEADERS_MAX) {
