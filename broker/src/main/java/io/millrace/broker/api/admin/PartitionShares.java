@@ -2,6 +2,7 @@ package io.millrace.broker.api.admin;
 
 import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.capacity.Owner;
+import io.millrace.broker.capacity.PartitionLimit;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -13,8 +14,7 @@ import java.util.function.Supplier;
  * total is an estimate from this broker's heap (docs/scale.md), so it does not limit super users.
  */
 public final class PartitionShares {
-    private static final long REPLICAS_PER_BROKER = Runtime.getRuntime().maxMemory() / (80 << 10);
-    private static final int REPLICATION_FACTOR = 3;
+
 
     private ClusterMetadata counted = ClusterMetadata.EMPTY;
     private Capacity counts = of(counted);
@@ -23,10 +23,10 @@ public final class PartitionShares {
 
     /** Counts the partitions of all topics. */
     public static Capacity of(ClusterMetadata metadata) {
-        int brokers = Math.max(REPLICATION_FACTOR, metadata.activeBrokers().size());
-        Capacity partitions = new Capacity("partitions", REPLICAS_PER_BROKER * brokers / REPLICATION_FACTOR);
+        Capacity partitions = new Capacity("partitions", PartitionLimit.of(metadata.activeBrokers().size()));
         metadata.topics()
                 .values()
+
                 .forEach(topic -> partitions.add(Owner.ofAccount(topic.owner()), topic.partitionCount()));
         return partitions;
     }

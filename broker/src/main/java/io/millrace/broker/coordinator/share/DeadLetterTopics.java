@@ -1,5 +1,7 @@
 package io.millrace.broker.coordinator.share;
 
+import io.millrace.broker.capacity.Capacity;
+import io.millrace.broker.capacity.PartitionLimit;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
@@ -7,6 +9,7 @@ import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.protocol.TopicName;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -35,15 +38,7 @@ public final class DeadLetterTopics {
         return metadata.get()
                 .topic(name)
                 .<CompletionStage<TopicMetadata>>map(CompletableFuture::completedFuture)
-                .orElseGet(() -> controller.create(
-                        name,
-                        1,
-                        source.replicasMin(),
-                        List.of(),
-                        SETTINGS,
-                        new PartitionAllowance(source.owner(), Long.MAX_VALUE),
-                        false,
-                        TIMEOUT))
+                .orElseGet(() -> create(name, source))
                 .thenApply(topic -> {
                     TopicSettings settings = TopicSettings.of(topic.settings());
                     if (settings.isCompacted() || settings.deduplication().isPresent()) {
@@ -54,5 +49,29 @@ public final class DeadLetterTopics {
                     }
                     return new PartitionKey(topic.id(), 0);
                 });
+    }
+
+    private CompletionStage<TopicMetadata> create(String name, TopicMetadata source) {
+        ClusterMetadata cluster = metadata.get();
+        PartitionAllowance allowance = new PartitionAllowance(source.owner(), partitionsMax(source, cluster));
+        if (allowance.remainingFor(name, cluster) == 0) {
+            String problem = "cannot create topic " + name + ": its owner has reached the limit of "
+                    + allowance.partitionsMax() + " partitions; delete topics, or create it as a super user";
+            return CompletableFuture.failedFuture(new ApiError.PolicyViolation(problem).asException());
+        }
+        return controller.create(name, 1, source.replicasMin(), List.of(), SETTINGS, allowance, false, TIMEOUT);
+    }
+
+    /** An owner at its fair share still gets dead-letter topics, but no nested ones. */
+    private static long partitionsMax(TopicMetadata source, ClusterMetadata cluster) {
+        long total = PartitionLimit.of(cluster.activeBrokers().size());
+        if (TopicName.deadLetterSource(source.name()).isEmpty()) {
+            return source.owner().isEmpty() ? Long.MAX_VALUE : total / 5 * 3;
+        }
+        long others = cluster.topics().values().stream()
+                .filter(topic -> !topic.owner().equals(source.owner()))
+                .mapToLong(TopicMetadata::partitionCount)
+                .sum();
+        return Capacity.fairShare(total, others);
     }
 }

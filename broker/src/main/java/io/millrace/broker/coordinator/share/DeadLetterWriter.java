@@ -12,6 +12,7 @@ import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -26,6 +27,9 @@ import java.util.concurrent.CompletionStage;
  * headers could put a valid message above it. Thread-safe.
  */
 final class DeadLetterWriter {
+    /** Longer than clients usually wait, or their requests could keep the queue too long for an effect. */
+    static final long QUOTA_WAIT_MILLIS = 300_000;
+
     private final TopicResolver topics;
     private final DeadLetterTopics targets;
     private final MessageReader reader;
@@ -47,14 +51,24 @@ final class DeadLetterWriter {
 
     /** Writes within the consumer's produce quota. Only the attempt that succeeds is charged. */
     CompletionStage<ShareCommand> write(ShareEffect.WriteDeadLetters effect) {
+        Principal consumer = effect.runAs().principal();
+        return quota.acquire(consumer, effect.sizeBytes(), QUOTA_WAIT_MILLIS).thenCompose(admitted -> {
+            if (!admitted) {
+                throw new ScopedFailure(
+                        ShareCommand.FailureScope.TARGET,
+                        "timed out waiting for the produce quota of " + consumer
+                                + "; raise it with `millrace quota set`");
+            }
+            return attemptOrRefund(effect);
+        });
+    }
+
+    private CompletionStage<ShareCommand> attemptOrRefund(ShareEffect.WriteDeadLetters effect) {
         Throttle throttle = quota.of(effect.runAs().principal());
-        if (throttle != null && !throttle.tryAcquire(effect.sizeBytes())) {
-            return CompletableFuture.completedFuture(new ShareCommand.Postponed(effect.group(), effect.id(), false));
-        }
         return CompletableFuture.completedFuture(effect)
                 .thenCompose(this::attempt)
                 .whenComplete((result, thrown) -> {
-                    if (throttle != null && !(result instanceof ShareCommand.DeadLettersWritten)) {
+                    if (throttle != null && thrown != null) {
                         throttle.refund(effect.sizeBytes());
                     }
                 });

@@ -11,7 +11,6 @@ import io.millrace.broker.coordinator.transfer.model.ReadResult;
 import io.millrace.broker.filter.FilterScan;
 import io.millrace.broker.filter.RecordFilter;
 import io.millrace.broker.routing.PartitionKey;
-import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
@@ -58,9 +57,14 @@ final class ShareScanner {
                             scan.offset() == ShareEffect.LATEST
                                     ? offsets.lastStableOffset()
                                     : offsets.logStartOffset()));
-        } else if (!mayRead(scan, topic)) {
-            return CompletableFuture.completedFuture(new ShareCommand.Postponed(scan.group(), scan.id(), true));
         }
+        return awaitQuota(scan)
+                .thenCompose(admitted -> admitted && mayRead(scan, topic)
+                        ? read(scan, topic)
+                        : CompletableFuture.completedFuture(new ShareCommand.Postponed(scan.group(), scan.id())));
+    }
+
+    private CompletionStage<ShareCommand> read(ShareEffect.Scan scan, TopicMetadata topic) {
         return reader.read(
                 scan.partition(),
                 scan.offset(),
@@ -71,13 +75,15 @@ final class ShareScanner {
     }
 
     /** A scan is charged only for the records that it skips. The others are charged when they are delivered or fail. */
+    private CompletionStage<Boolean> awaitQuota(ShareEffect.Scan scan) {
+        return scan.filter().isEmpty() && scan.redrivenTopicId() == 0
+                ? CompletableFuture.completedFuture(true)
+                : access.quotas().fetch().acquire(scan.runAs().principal(), 0, DeadLetterWriter.QUOTA_WAIT_MILLIS);
+    }
+
     private boolean mayRead(ShareEffect.Scan scan, TopicMetadata topic) {
-        if (scan.unattended()
-                && access.denial(scan.runAs(), Operation.READ, topic.name()).isPresent()) {
-            return false;
-        }
-        Throttle throttle = access.quotas().fetch().of(scan.runAs().principal());
-        return throttle == null || (scan.filter().isEmpty() && scan.redrivenTopicId() == 0) || throttle.tryAcquire(0);
+        return !scan.unattended()
+                || access.denial(scan.runAs(), Operation.READ, topic.name()).isEmpty();
     }
 
     private static ShareCommand nothingBefore(ShareEffect.Scan scan, long offset) {

@@ -105,10 +105,6 @@ final class DeadLetterPlanner {
                 + message.delivery.getReasonBytes().size();
     }
 
-    void cancel(long effectId) {
-        numbersByEffect.remove(effectId);
-    }
-
     private void commitIntent(NavigableSet<TrackedMessage> failed, long number) {
         List<TrackedMessage> batch = new ArrayList<>();
         long bytes = 0;

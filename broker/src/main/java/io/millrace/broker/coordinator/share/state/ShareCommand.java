@@ -27,11 +27,8 @@ public sealed interface ShareCommand {
         }
     }
 
-    /**
-     * The result of an effect that has done nothing, because the consumer lacks a right or has used up its quota. The
-     * effect does not wait, because all groups share the runtime's effects in flight.
-     */
-    record Postponed(String group, long effectId, boolean scan) implements ShareCommand {}
+    /** The result of a scan that has read nothing, because the consumer lacks a right or has used up its quota. */
+    record Postponed(String group, long effectId) implements ShareCommand {}
 
     /** Leaves a group, and returns the member's leases as {@link Action#RETURN} does. */
     record Leave(String group, String memberId) implements ShareCommand {}

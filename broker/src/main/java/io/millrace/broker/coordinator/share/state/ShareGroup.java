@@ -51,8 +51,8 @@ final class ShareGroup {
     /** The members whose heartbeats wait for start offsets. */
     private final NavigableSet<String> joining = new TreeSet<>();
 
-    /** The effects that start again at the next check. Their planners treat them as in flight until then. */
-    private final List<Long> postponedEffects = new ArrayList<>();
+    /** The scans that start again at the next check. The planner treats them as in flight until then. */
+    private final List<Long> postponedScans = new ArrayList<>();
 
     private long checkAtMillis;
 
@@ -88,6 +88,7 @@ final class ShareGroup {
         } else if (command instanceof ShareCommand.Import imported) {
             return imported.state().addTo(state, context.limits);
         } else if (command instanceof ShareCommand.Alter alter) {
+            adoptIfWithoutConsumer();
             alter(alter);
             return describe(brokerId);
         }
@@ -95,7 +96,7 @@ final class ShareGroup {
         if (command instanceof ShareCommand.Scanned scanned) {
             scans.onScanned(scanned);
         } else if (command instanceof ShareCommand.Postponed postponed) {
-            postponedEffects.add(postponed.effectId());
+            postponedScans.add(postponed.effectId());
             checkAtMillis = Math.min(checkAtMillis, context.nowMillis + POSTPONE_MILLIS);
         } else if (command instanceof ShareCommand.DeadLettersWritten written) {
             deadLetters.onWritten(written);
@@ -105,6 +106,7 @@ final class ShareGroup {
             members.remove(context.memberKey(leave.memberId()));
             leases.leave(context.memberKey(leave.memberId()));
         } else if (command instanceof ShareCommand.ResolveDeadLetters resolve) {
+            adoptIfWithoutConsumer();
             error = isDeleted.test(resolve.deadLetterTopicId()) ? error : scans.resolveDeadLetters(resolve);
         } else {
             throw new IllegalStateException("unexpected command: " + command);
@@ -121,6 +123,8 @@ final class ShareGroup {
         if (full.isPresent()) {
             return new ShareReply.Rejected(full.get());
         }
+        // This comes first, because the cursors of earlier topics remain if a later topic is rejected.
+        recordConsumer(heartbeat.runAs(), !members.containsKey(memberId));
         List<Long> topicIds = new ArrayList<>();
         for (ShareCommand.SubscribedTopic topic : heartbeat.topics()) {
             Optional<ApiError> error = isDeleted.test(topic.id()) ? Optional.empty() : scans.subscribe(topic);
@@ -129,7 +133,6 @@ final class ShareGroup {
             }
             topicIds.add(topic.id());
         }
-        recordConsumer(heartbeat.runAs(), !members.containsKey(memberId));
         members.put(memberId, new Session(heartbeat.clientId(), topicIds, context.nowMillis + SESSION_MILLIS));
         boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
         if (!ready) {
@@ -149,6 +152,15 @@ final class ShareGroup {
         if (!header.getConsumer().equals(state.header.getConsumer())
                 || (joins && !header.build().equals(state.header))) {
             state.write(header);
+        }
+    }
+
+    /** A restored or upgraded group has cursors but no consumer. A principal that gives it work pays for that work. */
+    private void adoptIfWithoutConsumer() {
+        if (!context.caller.exempt()
+                && !state.cursors.isEmpty()
+                && state.consumer().equals(RunAs.NONE)) {
+            recordConsumer(new RunAs(context.caller, "", ""), true);
         }
     }
 
@@ -174,9 +186,8 @@ final class ShareGroup {
         leases.expire();
         if (checkAtMillis <= context.nowMillis) {
             checkAtMillis = context.nowMillis + CHECK_INTERVAL_MILLIS;
-            postponedEffects.forEach(scans::cancel);
-            postponedEffects.forEach(deadLetters::cancel);
-            postponedEffects.clear();
+            postponedScans.forEach(scans::cancel);
+            postponedScans.clear();
             members.values().removeIf(session -> session.untilMillis() <= context.nowMillis);
         }
     }

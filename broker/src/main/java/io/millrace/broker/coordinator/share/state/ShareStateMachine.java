@@ -88,8 +88,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
             return new ShareReply.Traced(groups.values().stream()
                     .flatMap(group -> group.inspector().trace(trace.partition(), trace.offset()).stream())
                     .toList());
-        } else if (command instanceof ShareCommand.Scanned
-                || (command instanceof ShareCommand.Postponed postponed && postponed.scan())) {
+        } else if (command instanceof ShareCommand.Scanned || command instanceof ShareCommand.Postponed) {
             context.scansInFlight--;
         } else if (command instanceof ShareCommand.Alter alter) {
             Optional<ApiError> error = ShareSettings.validate(alter.changes(), alter.reset());

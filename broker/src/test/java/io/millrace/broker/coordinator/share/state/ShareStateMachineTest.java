@@ -10,6 +10,7 @@ import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.security.RunAs;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,6 +41,29 @@ class ShareStateMachineTest {
 
     private final List<ShareEffect.WriteDeadLetters> stalled = new ArrayList<>();
     private Owner caller = Owner.NONE;
+
+    @Test
+    void partlyRejectedHeartbeatRecordsItsConsumer() {
+        RunAs eve = new RunAs(new Owner("User:eve", false), "127.0.0.1", "password");
+        var topics = List.of(
+                new ShareCommand.SubscribedTopic("t", 5, 1), new ShareCommand.SubscribedTopic("huge", 7, 100_000));
+
+        var decision = machine.handle(new ShareCommand.Heartbeat("g", "a", "", topics, "n", eve), eve.owner(), now);
+
+        assertThat(decision.reply()).isInstanceOf(ShareReply.Rejected.class);
+        assertThat(decision.change().effects()).extracting(Effect::tenant).containsExactly("User:eve");
+    }
+
+    @Test
+    void restoredGroupRunsAsThePrincipalThatAltersIt() {
+        var cursor = new PortableShareState.Cursor(PARTITION, 0, 0, 0, 0, 0);
+        send(new ShareCommand.Import("g", new PortableShareState(Map.of(), List.of(cursor), List.of()), "n"));
+        caller = new Owner("User:eve", false);
+
+        send(new ShareCommand.Alter("g", Map.of("ttl.ms", "1"), List.of(), "n"));
+
+        assertThat(effects).extracting(Effect::tenant).containsExactly("User:eve");
+    }
 
     @Test
     void onlyAGroupWithoutPositionsExpiresAndAFailoverKeepsItsAge() {
