@@ -46,6 +46,22 @@ class SchedulerStateMachineTest implements SchedulerClock {
     }
 
     @Test
+    void olderBacklogOfOnePrincipalDoesNotDelayAnother() {
+        for (int partition = 0; partition < 45; partition++) {
+            machine.handle(request(partition, 1, Optional.empty(), 0), new Owner("User:eve", false), now);
+        }
+        machine.handle(request(45, 2, Optional.empty(), 0), new Owner("User:bob", false), now);
+        advance(1);
+        advance(1);
+
+        for (int i = 0; i < 2; i++) {
+            handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(), Set.of()));
+        }
+
+        assertThat(effects).extracting(Effect::tenant).contains("User:bob");
+    }
+
+    @Test
     void unknownIdIsReportedOnlyAfterACommit() {
         assertThat(machine.handle(new SchedulerCommand.Cancel(TOPIC, 1), now).records())
                 .containsExactly(new SchedulerRecord.Counters(0, 0));

@@ -41,6 +41,10 @@ public record IndexEntry(
         return half.isPresent() ? 4 : 1;
     }
 
+    String tenant() {
+        return account.isEmpty() ? "topic " + topicId : account;
+    }
+
     boolean isInWrite() {
         return number != 0 && !status.isFinished();
     }

@@ -12,7 +12,7 @@ public sealed interface SchedulerEffect extends Effect {
     record Write(long number, List<IndexEntry> entries) implements SchedulerEffect {
         @Override
         public String tenant() {
-            return entries.get(0).account();
+            return entries.get(0).tenant();
         }
 
         /** A large message is always alone in its write, which gets a new number after each rejection. */

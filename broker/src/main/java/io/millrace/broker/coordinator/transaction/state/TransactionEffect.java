@@ -13,7 +13,8 @@ public sealed interface TransactionEffect extends Effect {
     Optional<TransactionCommand> result();
 
     /** Writes a marker to a partition. It also succeeds if the topic has been deleted. */
-    record PartitionMarker(String id, PartitionKey partition, TransactionMarker marker) implements TransactionEffect {
+    record PartitionMarker(String id, PartitionKey partition, TransactionMarker marker, String tenant)
+            implements TransactionEffect {
         @Override
         public Optional<TransactionCommand> result() {
             return written(id, marker, Participants.ofPartition(partition));
@@ -32,7 +33,7 @@ public sealed interface TransactionEffect extends Effect {
     }
 
     /** Commits or discards a group's pending offsets. */
-    record GroupMarker(String id, String group, TransactionMarker marker) implements TransactionEffect {
+    record GroupMarker(String id, String group, TransactionMarker marker, String tenant) implements TransactionEffect {
         @Override
         public Optional<TransactionCommand> result() {
             return written(id, marker, Participants.ofGroup(group));

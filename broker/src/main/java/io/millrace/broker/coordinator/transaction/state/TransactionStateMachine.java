@@ -361,8 +361,13 @@ public final class TransactionStateMachine
                 transaction.producer().epoch(),
                 transaction.number(),
                 transaction.status() == TransactionStatus.PREPARE_COMMIT);
-        participants.partitions().forEach(key -> effects.add(new TransactionEffect.PartitionMarker(id, key, marker)));
-        participants.groups().forEach(group -> effects.add(new TransactionEffect.GroupMarker(id, group, marker)));
+        String tenant = table.lastUse(id).owner().principal();
+        participants
+                .partitions()
+                .forEach(key -> effects.add(new TransactionEffect.PartitionMarker(id, key, marker, tenant)));
+        participants
+                .groups()
+                .forEach(group -> effects.add(new TransactionEffect.GroupMarker(id, group, marker, tenant)));
         unmarked.put(id, new Unmarked(new TreeSet<>(participants.partitions()), new TreeSet<>(participants.groups())));
     }
 

@@ -4,6 +4,7 @@ import static io.millrace.broker.coordinator.transaction.state.ProducerIdentity.
 import static io.millrace.broker.coordinator.transaction.state.TransactionCommand.NO_SPARE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
@@ -163,7 +164,7 @@ class TransactionStateMachineTest {
     }
 
     private static TransactionEffect marker(int epoch, long number, boolean commit) {
-        return new PartitionMarker(ID, KEY, new TransactionMarker(PRODUCER, (short) epoch, number, commit));
+        return new PartitionMarker(ID, KEY, new TransactionMarker(PRODUCER, (short) epoch, number, commit), "");
     }
 
     private static void assertRejected(TransactionReply reply, Class<? extends ApiError> type) {
@@ -198,6 +199,18 @@ class TransactionStateMachineTest {
     }
 
     /** Found by the simulator: the timeout of a transaction that a late add had opened hid the earlier commit. */
+    @Test
+    void markersRunAsTheOwnerOfTheIdAlsoAfterAFailover() {
+        var init = new TransactionCommand.Init(ID, TIMEOUT, Optional.empty(), PRODUCER);
+        apply(machine.handle(init, new Owner("User:bob", true), now).change());
+        add(0, A);
+        add(0, G);
+        end(0, true);
+        failOver(0);
+
+        assertThat(markers).extracting(Effect::tenant).containsExactly("User:bob", "User:bob");
+    }
+
     @Test
     void repeatedCommitInASharedEpochIsNotReportedAsAborted() {
         open();
@@ -240,7 +253,7 @@ class TransactionStateMachineTest {
         assertThat(markers)
                 .containsExactly(
                         marker(1, 1, true),
-                        new GroupMarker(ID, "g", new TransactionMarker(PRODUCER, (short) 1, 1, true)));
+                        new GroupMarker(ID, "g", new TransactionMarker(PRODUCER, (short) 1, 1, true), ""));
         send(markers.remove(0).result().orElseThrow());
         advance(TIMEOUT / 4);
         assertThat(describe().status()).isEqualTo(TransactionStatus.PREPARE_COMMIT);
