@@ -33,10 +33,25 @@ class GroupAdmissionTest {
     private static final Owner EVE = new Owner("User:eve", false);
     private static final Owner BOB = new Owner("User:bob", false);
     private static final GroupRecordCodec CODEC = new GroupRecordCodec();
-    private static final GroupStateMachine.Limits LIMITS =
-            new GroupStateMachine.Limits(8, 100, 1_000_000, 0, 0, 20_000);
+
+    private GroupStateMachine.Limits limits = new GroupStateMachine.Limits(8, 100, 1_000_000, 0, 0, 20_000);
 
     private final List<CoordinatorRecord> log = new ArrayList<>();
+
+    @Test
+    void distinctPatternsOfEachGroupShareACapacity() throws IOException {
+        limits = new GroupStateMachine.Limits(8, 100, 1_000_000, 0, 0, 1_000_000);
+        String costly = ".?".repeat(120);
+        for (int i = 0; i < 8; i++) {
+            accept(EVE, subscribe("a", "m" + i, costly + i));
+        }
+
+        reject(ApiError.FairShareExceeded.class, subscribe("a", "n", costly), subscribe("b", "n", costly + 0));
+        reject(ApiError.InvalidRequest.class, subscribe("a", "n", "({2}"));
+        accept(EVE, subscribe("a", "same", costly + 0));
+        accept(EVE, new GroupCommand.Leave("a", "m1", false), subscribe("a", "n", costly));
+        accept(BOB, subscribe("b", "m", costly));
+    }
 
     @Test
     void groupsOfAllProtocolsShareOneFairShare() throws IOException {
@@ -143,12 +158,12 @@ class GroupAdmissionTest {
         return machine.capacities().stream().map(Capacity::usage).toList();
     }
 
-    private static GroupStateMachine load(List<CoordinatorRecord> records) throws IOException {
+    private GroupStateMachine load(List<CoordinatorRecord> records) throws IOException {
         GroupTable table = new GroupTable();
         for (CoordinatorRecord record : records) {
             table.apply(CODEC.decode(record.group(), CODEC.encode(record)).orElseThrow());
         }
-        return new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, LIMITS, 0);
+        return new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0);
     }
 
     private static GroupCommand heartbeat(String group, String member, String instance, long epoch) {
@@ -184,5 +199,10 @@ class GroupAdmissionTest {
 
     private static GroupCommand inTransaction(GroupCommand.Commit commit, boolean forAnyMember) {
         return new GroupCommand.TransactionalCommit(commit, Optional.of(""), 1, 1, forAnyMember);
+    }
+
+    private static GroupCommand subscribe(String group, String member, String pattern) {
+        var settings = new MemberSettings(new TreeSet<>(), pattern, "", "", "", 1_000, 1_000, Optional.empty());
+        return new GroupCommand.Heartbeat(group, member, 0, Optional.of(settings), Set.of());
     }
 }

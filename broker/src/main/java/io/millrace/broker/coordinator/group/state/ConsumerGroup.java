@@ -33,6 +33,9 @@ public final class ConsumerGroup {
     /** A cache, which is not part of the stored state. */
     final SubscriptionPatterns patterns = new SubscriptionPatterns();
 
+    /** The number of members by account and pattern. {@link GroupTable} maintains it. */
+    final Map<String, Long> patternUses = new HashMap<>();
+
     ConsumerGroup(String name) {
         this.name = name;
     }

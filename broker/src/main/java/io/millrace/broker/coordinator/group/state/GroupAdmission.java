@@ -37,10 +37,13 @@ final class GroupAdmission {
         if (command instanceof GroupCommand.Heartbeat it) {
             Identity sender = new Identity(
                     it.memberId(), it.settings().map(MemberSettings::instanceId).orElse(""));
-            return checkHeartbeat(group, sender, it.epoch() == 0, it.settings().map(MemberSettings::topics), caller);
+            return checkHeartbeat(group, sender, it.epoch() == 0, it.settings().map(MemberSettings::topics), caller)
+                    .or(() ->
+                            it.settings().flatMap(settings -> checkPattern(group, sender, settings.pattern(), caller)));
         } else if (command instanceof GroupCommand.ConsumerHeartbeat it) {
             Identity sender = new Identity(it.memberId(), it.changes().instanceId());
-            return checkHeartbeat(group, sender, it.epoch() == 0, it.changes().topics(), caller);
+            return checkHeartbeat(group, sender, it.epoch() == 0, it.changes().topics(), caller)
+                    .or(() -> it.changes().pattern().flatMap(pattern -> checkPattern(group, sender, pattern, caller)));
         } else if (command instanceof GroupCommand.Leave it) {
             return checkMember(group, it.memberId(), caller);
         } else if (command instanceof GroupCommand.Classic it) {
@@ -90,6 +93,15 @@ final class GroupAdmission {
         return checkMember(group, sender.memberId(), caller)
                 .or(() -> checkCreation(group, joins, caller))
                 .or(() -> table.bytes.check(caller, growth));
+    }
+
+    /** Admits an invalid pattern, which {@link GroupMembership} rejects. */
+    private Optional<ApiError> checkPattern(ConsumerGroup group, Identity sender, String pattern, Owner caller) {
+        Owner owner = group.member(sender.memberId()).isPresent() ? group.principalOf(sender.memberId()) : caller;
+        boolean free = pattern.isEmpty()
+                || group.patternUses.containsKey(GroupTable.patternKey(owner, pattern))
+                || SubscriptionPatterns.validate(pattern).isPresent();
+        return table.patternCost.check(caller, free ? 0 : SubscriptionPatterns.cost(pattern));
     }
 
     private Optional<ApiError> checkClassic(ConsumerGroup group, ClassicCommand command, Owner caller) {

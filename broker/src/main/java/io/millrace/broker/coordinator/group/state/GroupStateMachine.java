@@ -104,7 +104,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     @Override
     public List<Capacity> capacities() {
-        return List.of(table.groupCount, table.bytes, classic.groups.capacity());
+        return List.of(table.groupCount, table.bytes, classic.groups.capacity(), table.patternCost);
     }
 
     public GroupTable table() {

@@ -26,6 +26,9 @@ public final class GroupTable {
     /** Estimated heap. A member counts for its own principal, and offsets count for the group's creator. */
     final Capacity bytes = new Capacity("consumer_group_bytes", () -> bytesMax);
 
+    /** The work for each character of a new topic's name. A principal pays once per group for each pattern. */
+    final Capacity patternCost = new Capacity("subscription_pattern_cost", 4_000);
+
     void setLimits(GroupStateMachine.Limits limits) {
         groupsMax = limits.groupsMax();
         bytesMax = limits.bytesMax();
@@ -63,8 +66,23 @@ public final class GroupTable {
                         ? group.members().keySet()
                         : Set.of();
         for (String id : memberIds) {
-            group.member(id).ifPresent(member -> bytes.add(group.principalOf(id), sign * member.heapBytes()));
+            group.member(id).ifPresent(member -> {
+                bytes.add(group.principalOf(id), sign * member.heapBytes());
+                chargePattern(group, group.principalOf(id), member.settings().pattern(), sign);
+            });
         }
+    }
+
+    private void chargePattern(ConsumerGroup group, Owner owner, String pattern, long sign) {
+        String key = patternKey(owner, pattern);
+        if (!pattern.isEmpty() && group.patternUses.merge(key, sign, Long::sum) == (sign > 0 ? 1 : 0)) {
+            patternCost.add(owner, sign * SubscriptionPatterns.cost(pattern));
+            group.patternUses.remove(key, 0L);
+        }
+    }
+
+    static String patternKey(Owner owner, String pattern) {
+        return owner.account() + "\n" + pattern;
     }
 
     private void change(CoordinatorRecord record) {

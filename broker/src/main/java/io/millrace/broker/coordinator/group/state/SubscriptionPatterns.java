@@ -3,9 +3,12 @@ package io.millrace.broker.coordinator.group.state;
 import com.google.re2j.Pattern;
 import io.millrace.broker.coordinator.group.state.TopicsSnapshot.Topic;
 import io.millrace.broker.filter.RegularExpressions;
+import io.millrace.protocol.TopicName;
+import java.util.ArrayDeque;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +24,8 @@ final class SubscriptionPatterns {
     /** Enough for a list of names of the maximum length. Matching may visit each instruction for each character. */
     private static final int INSTRUCTIONS_MAX = 2_000;
 
+    private static final int COST_MAX = 250;
+
     /** The positions in {@link #topics} that each pattern matches. */
     private Map<String, BitSet> matches = Map.of();
 
@@ -32,7 +37,41 @@ final class SubscriptionPatterns {
                 .or(() -> Optional.of(Pattern.compile(pattern).programSize())
                         .filter(size -> size > INSTRUCTIONS_MAX)
                         .map(size -> "compiles to " + size + " instructions; the limit is " + INSTRUCTIONS_MAX
-                                + ". Use fewer repetitions"));
+                                + ". Use fewer repetitions"))
+                .or(() -> Optional.of(cost(pattern))
+                        .filter(cost -> cost > COST_MAX)
+                        .map(cost -> "has a matching cost of " + cost + "; the limit is " + COST_MAX
+                                + ". Shorten what follows the first repetition or group"));
+    }
+
+    /**
+     * Estimates the steps of a valid pattern for each character of a name. The literal start of an alternative is
+     * almost free, because it is visited once per name. Whatever follows a repetition or a group is not.
+     */
+    static int cost(String pattern) {
+        String text = pattern.replaceAll("\\\\Q([\\w.-]+)\\\\E", "$1")
+                .replaceAll("\\\\[-.dw]|\\[\\w[\\w.-]*]", "x")
+                .replace("(?:", "(");
+        if (Stream.of("\\", "[", "{", ")*", ")+", "(?").anyMatch(text::contains)) {
+            return Pattern.compile(pattern).programSize();
+        }
+        int cost = 1 + pattern.length() / TopicName.LENGTH_MAX;
+        Deque<Boolean> groupsAtStart = new ArrayDeque<>();
+        boolean atStart = true;
+        for (int i = 0; i < text.length(); i++) {
+            switch (text.charAt(i)) {
+                case '(' -> groupsAtStart.push(atStart);
+                case '|' -> atStart = groupsAtStart.isEmpty() || groupsAtStart.element();
+                case ')' -> {
+                    groupsAtStart.poll();
+                    atStart = false;
+                }
+                case '*', '+', '?' -> atStart = false;
+                default -> {}
+            }
+            cost += atStart ? 0 : 1;
+        }
+        return cost;
     }
 
     /** Evaluates the patterns and topics that are new, and forgets all that are not given. */

@@ -16,6 +16,30 @@ class SubscriptionPatternsTest {
     private final SubscriptionPatterns patterns = new SubscriptionPatterns();
 
     @Test
+    void patternsThatAreExpensiveToMatchAreRefused() {
+        String dots = ".".repeat(300);
+        assertThat(List.of(
+                        ".?".repeat(490),
+                        "(|.)".repeat(240),
+                        ".*[|]" + dots,
+                        ".*\\|" + dots,
+                        ".*(a|" + dots + ")",
+                        "(.|" + dots + ")*",
+                        "(.|" + dots + ")\\Q\\E*"))
+                .allSatisfy(it -> assertThat(SubscriptionPatterns.validate(it)).isPresent());
+    }
+
+    @Test
+    void longListsOfNamesAndPrefixesAreAccepted() {
+        for (String format : List.of("shop\\.orders-%d", "(^orders-%d.*)", "\\Qorders.%d\\E")) {
+            String list = IntStream.range(0, 50).mapToObj(format::formatted).collect(Collectors.joining("|"));
+            assertThat(List.of(list, "^(?:" + list + ")$"))
+                    .allSatisfy(
+                            it -> assertThat(SubscriptionPatterns.validate(it)).isEmpty());
+        }
+    }
+
+    @Test
     void matchesFollowTheTopicsAndThePatternsInUse() {
         patterns.update(Set.of(".1", ".2"), topics("b1", "b2", "c1", "d2"));
         patterns.update(Set.of(".1", "b."), topics("a1", "a2", "b2", "c1", "d2"));
