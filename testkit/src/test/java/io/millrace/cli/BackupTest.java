@@ -31,8 +31,10 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -270,6 +272,40 @@ class BackupTest {
         }
         cli(0, "backup verify --from " + directory);
         restore(0, "--topic damaged");
+    }
+
+    @Test
+    void resumedRestoreFailsIfAConsumerHasCreatedTheWithheldPositions() throws IOException {
+        from.admin().createTopic("orders", 1, 1);
+        from.admin().createTopic("orders.dlq", 1, 1);
+        byte[] noise = new byte[100_000];
+        new Random(1).nextBytes(noise);
+        send(from, record("orders", "a"), ProducerRecord.of("orders.dlq", VALUE, Bytes.wrap(noise)));
+        try (var queue = from.queue("packers", "orders")) {
+            receive(queue).ack().join();
+        }
+        create();
+        Path deadLetters;
+        try (Stream<Path> all = Files.walk(directory)) {
+            deadLetters = all.max(Comparator.comparingLong(it -> it.toFile().length()))
+                    .orElseThrow();
+        }
+        byte[] intact = Files.readAllBytes(deadLetters);
+        Files.write(deadLetters, new byte[intact.length]);
+        String selection = "--topic orders --topic orders.dlq";
+        String first = restore(1, selection);
+        Files.write(deadLetters, intact);
+        try (var queue = to.queue("packers", "orders")) {
+            receive(queue);
+        }
+
+        assertThat(restore(1, selection)).contains("share group packers", "already has positions in orders");
+        assertThat(first).contains("topic orders wait for orders.dlq");
+
+        to.admin().deleteTopic("orders");
+        restore(0, selection);
+        assertThat(to.queueAdmin().describeGroup("packers").partitions().get(0).backlog())
+                .isZero();
     }
 
     @Test

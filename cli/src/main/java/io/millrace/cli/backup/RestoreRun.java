@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -173,6 +174,11 @@ final class RestoreRun {
             }
         }
         // The state of a topic also waits for its dead-letter topic, because it would write there.
+        topics.stream()
+                .map(SavedTopic::name)
+                .filter(name -> hasFailed(name + ".dlq"))
+                .forEach(name -> warn("the positions, routes and scheduled messages of topic " + name + " wait for "
+                        + name + ".dlq; keep applications away from both topics"));
         ends.keySet().removeIf(partition -> hasFailed(partition.topic()) || hasFailed(partition.topic() + ".dlq"));
         forEachEntry(state, entry -> splitOffsets(entry).forEach(this::importOnce));
         if (!failures.isEmpty()) {
@@ -234,9 +240,47 @@ final class RestoreRun {
                         conflict(entry).ifPresent(problem -> {
                             throw new CliException(problem);
                         });
-                        importEntry(entry);
+                        if (entry.getShareGroup().getCursorsCount() > 0) {
+                            importPositions(entry);
+                        } else {
+                            importEntry(entry);
+                        }
                     }
                 }));
+    }
+
+    /** Fails if a consumer has joined first, because the broker then ignores the saved positions and messages. */
+    private void importPositions(StateEntry entry) {
+        String group = entry.getShareGroup().getGroup();
+        Set<String> consumed = consumedTopics(group);
+        importEntry(entry);
+        Set<String> ignored = new TreeSet<>();
+        for (var cursor : entry.getShareGroup().getCursorsList()) {
+            String step = step("positions " + group, cursor.getTopic());
+            if (!consumed.contains(cursor.getTopic())) {
+                journal.once(step, () -> {});
+            } else if (journal.result(step).isEmpty()) {
+                ignored.add(cursor.getTopic());
+            }
+        }
+        if (!ignored.isEmpty()) {
+            throw new CliException("it already has positions in " + String.join(", ", ignored)
+                    + ". To restore the saved ones, stop its consumers and delete these topics. To keep the current"
+                    + " ones, delete topic " + journal.topic() + " once nothing else fails");
+        }
+    }
+
+    private Set<String> consumedTopics(String group) {
+        try {
+            return client.queueAdmin().describeGroup(group).partitions().stream()
+                    .map(it -> it.partition().topic())
+                    .collect(Collectors.toSet());
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.UNKNOWN_GROUP) {
+                throw e;
+            }
+            return Set.of();
+        }
     }
 
     /** Returns whether an earlier run has created the route just before it was killed. */
