@@ -3,8 +3,8 @@ package io.millrace.broker.coordinator.share;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.broker.api.admin.PartitionShares;
 import io.millrace.broker.capacity.Owner;
+import io.millrace.broker.capacity.PartitionLimit;
 import io.millrace.broker.coordinator.share.state.ShareCommand;
 import io.millrace.broker.coordinator.share.state.ShareEffect;
 import io.millrace.broker.coordinator.transfer.BackgroundAccess;
@@ -66,8 +66,7 @@ class ShareEffectLimitsTest {
     @ParameterizedTest
     @CsvSource({"t,61", "t.dlq,51"})
     void deadLetterTopicIsRefusedAboveTheLimitOfItsOwner(String source, int percent) {
-        TopicMetadata topic = addTopic(
-                source, (int) (PartitionShares.of(metadata(), "").usage().limit() * percent / 100));
+        TopicMetadata topic = addTopic(source, (int) (PartitionLimit.of(0) * percent / 100));
 
         var result =
                 new DeadLetterTopics(this::metadata, null).partitionFor(topic).toCompletableFuture();
