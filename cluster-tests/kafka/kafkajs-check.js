@@ -55,6 +55,33 @@ for (const { partition, offset } of partitions) {
   assert.ok(Number(offset) > Number(last.offset));
 }
 await admin.deleteGroups([topic]);
-await admin.deleteTopics({ topics: [topic] });
+
+// Two interleaved aborted transactions that span several fetches, in a topic with a name like Debezium's.
+const large = `__${topic}`;
+assert.ok(await admin.createTopics({ topics: [{ topic: large, numPartitions: 1 }] }));
+const plain = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+const writers = ["a", "b"].map((id) =>
+  kafka.producer({ transactionalId: large + id, createPartitioner: Partitioners.DefaultPartitioner }));
+await Promise.all([plain, ...writers].map((each) => each.connect()));
+await plain.send({ topic: large, messages: [{ value: "first" }] });
+const transactions = await Promise.all(writers.map((each) => each.transaction()));
+for (let i = 0; i < 24; i++) {
+  await transactions[i % 2].send({ topic: large, messages: Array(100).fill({ value: "x".repeat(1000) }) });
+}
+await Promise.all(transactions.map((each) => each.abort()));
+const last = await writers[0].transaction();
+await last.send({ topic: large, messages: [{ value: "LAST" }] });
+await last.commit();
+const reader = kafka.consumer({ groupId: large, maxWaitTimeInMs: 200 });
+await reader.connect();
+await reader.subscribe({ topics: [large], fromBeginning: true });
+const visible = [];
+await new Promise((resolve, reject) => {
+  reader.run({ eachMessage: async ({ message }) => visible.push(`${message.value}`) === 2 && resolve() }).catch(reject);
+});
+assert.deepEqual(visible, ["first", "LAST"]);
+await Promise.all([reader, plain, ...writers].map((each) => each.disconnect()));
+
+await admin.deleteTopics({ topics: [topic, large] });
 await admin.disconnect();
 console.log("kafkajs passed");

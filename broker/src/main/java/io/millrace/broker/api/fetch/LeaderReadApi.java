@@ -44,17 +44,20 @@ public final class LeaderReadApi {
      * @param batches whole batches, the first of which may start before the requested offset
      */
     public record PartitionRecords(
-            List<Bytes> batches,
+            List<Bytes> batches, List<AbortedTransaction> aborted,
             long logStartOffset,
             long highWatermark,
             long lastStableOffset,
             @Nullable ApiError error) {
         public static PartitionRecords failed(ApiError error) {
-            return new PartitionRecords(List.of(), -1, -1, -1, error);
+            return new PartitionRecords(List.of(), List.of(), -1, -1, -1, error);
         }
     }
 
-    /**
+    /** A producer whose batches the client must skip, from an offset up to its next marker. */
+public record AbortedTransaction(long producerId, long firstOffset) {}
+
+/**
      * The result of a fetch.
      *
      * @param sizeBytes the size of all batches
@@ -146,7 +149,7 @@ public final class LeaderReadApi {
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         LeaderFetch fetch = new LeaderFetch(
-                backend, specs, ReadMode.leader(readCommitted), context, reservation, waitUntil, now + timeoutMillis);
+                backend, specs, ReadMode.leader(readCommitted).forKafkaClient(), context, reservation, waitUntil, now + timeoutMillis);
         long heapBytes = ThrottledRead.HEAP_BYTES + (long) specs.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
         return reservation.releaseOnFailure(
                 () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)

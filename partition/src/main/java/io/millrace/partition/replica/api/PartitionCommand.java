@@ -97,9 +97,14 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             this(requestId, offset, maxBytes, minBytes, maxWaitMillis, mode, 0, replyTo);
         }
 
-        /** Returns a linearizable copy of this fetch. */
+        /** Returns a copy of this fetch that starts at another offset. */
+public Fetch at(long newOffset) {
+return new Fetch(requestId, newOffset, maxBytes, minBytes, maxWaitMillis, mode, zeroCopyBytesMax, replyTo);
+}
+
+/** Returns a linearizable copy of this fetch. */
         public Fetch linearizable() {
-            ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true, mode.readCommitted());
+            ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true, mode.readCommitted(), mode.kafkaClient());
             return new Fetch(
                     requestId, offset, maxBytes, minBytes, maxWaitMillis, linearizableMode, zeroCopyBytesMax, replyTo);
         }

@@ -8,8 +8,10 @@ package io.millrace.partition.replica.api;
  * @param linearizable whether the read must see every write acknowledged before it. The replica confirms this with a
  *     quorum first.
  * @param readCommitted whether the read stops at the last stable offset and omits aborted transactions
+ * @param kafkaClient whether aborted batches are listed instead of omitted. Some Kafka clients advance only past records
+ *     that they receive. Such a read is always local, so this flag is not serialized.
  */
-public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCommitted) {
+public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCommitted, boolean kafkaClient) {
     /** A read from the leader, up to its commit index. */
     public static final ReadMode LEADER = new ReadMode(false, false);
 
@@ -17,7 +19,11 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
     private static final int LINEARIZABLE = 2;
     private static final int READ_COMMITTED = 4;
 
-    /** Creates a mode that also reads the records of open and aborted transactions. */
+    public ReadMode(boolean anyReplica, boolean linearizable, boolean readCommitted) {
+this(anyReplica, linearizable, readCommitted, false);
+}
+
+/** Creates a mode that also reads the records of open and aborted transactions. */
     public ReadMode(boolean anyReplica, boolean linearizable) {
         this(anyReplica, linearizable, false);
     }
@@ -27,7 +33,11 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
         return new ReadMode(false, false, readCommitted);
     }
 
-    /** Returns the offset at which a read in this mode ends. */
+    public ReadMode forKafkaClient() {
+return new ReadMode(anyReplica, linearizable, readCommitted, true);
+}
+
+/** Returns the offset at which a read in this mode ends. */
     public long endOffset(long highWatermark, long lastStableOffset) {
         return readCommitted ? lastStableOffset : highWatermark;
     }

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.fetch;
 
+import io.millrace.partition.replica.api.AbortedTransaction;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
@@ -405,7 +406,9 @@ public final class ReadHandler {
             serve(fetch); // the records were deleted during the read
         } else if (read.batches().isEmpty()) {
             reject(fetch); // after a restart, a follower's high watermark can be below the end of its compacted log
-        } else {
+        } else if (fetch.mode().kafkaClient() && read.batches().nextOffset() < endOffset(fetch) && read.batches().batches().stream().allMatch(batch -> batch.recordCount() == 0)) {
+serve(fetch.at(read.batches().nextOffset())); // KafkaJS would fetch the empty last batch for ever
+} else {
             filterAndRespond(fetch, read.batches(), 0);
         }
     }
@@ -487,11 +490,16 @@ public final class ReadHandler {
             readEntries(fetch);
         } else {
             AbortedTransactions aborted = transactions.aborted(fetch.offset(), batches.nextOffset());
-            delayOrRespond(fetch, CommittedBatches.filter(batches, stable, aborted));
+            LogSlice kept = CommittedBatches.filter(batches, stable, fetch.mode().kafkaClient() ? AbortedTransactions.NONE : aborted);
+delayOrRespond(fetch, kept, fetch.mode().kafkaClient() ? CommittedBatches.listAborted(kept, aborted) : List.of());
         }
     }
 
     private void delayOrRespond(Fetch fetch, LogSlice batches) {
+delayOrRespond(fetch, batches, List.of());
+}
+
+private void delayOrRespond(Fetch fetch, LogSlice batches, List<AbortedTransaction> aborted) {
         // A result that ends before the readable records do has hit the size limit, so waiting would add nothing.
         boolean hitSizeLimit = !batches.isEmpty() && batches.nextOffset() < endOffset(fetch);
         boolean hasEnoughBytes =
@@ -503,8 +511,7 @@ public final class ReadHandler {
                     batches,
                     replica.logStartOffset(),
                     replica.offsets().highWatermark(),
-                    replica.lastStableOffset());
-            if (PeerMessaging.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
+                    replica.lastStableOffset(), aborted); if (PeerMessaging.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
                 load.fetched(batches.sizeBytes());
             } else {
                 respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), PeerMessaging.WINDOW_BYTES));

@@ -26,8 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227). The
- * replica removes aborted batches from a committed read, so the list of aborted transactions is always empty.
+ * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227). 
  */
 final class FetchHandler {
     private static final int CLIENT_PAUSES_VERSION = 8;
@@ -141,6 +140,7 @@ final class FetchHandler {
             result.setHighWatermark(records.highWatermark())
                     .setLastStableOffset(records.lastStableOffset())
                     .setLogStartOffset(records.logStartOffset())
+.setAbortedTransactions(records.aborted().stream().map(it -> new FetchResponseData.AbortedTransaction().setProducerId(it.producerId()).setFirstOffset(it.firstOffset())).toList())
                     .setRecords(new RecordChunks(records.batches().stream()
                             .map(chunk -> ByteBuffer.wrap(chunk.unsafeArray(), chunk.unsafeOffset(), chunk.size()))
                             .toList()));
