@@ -359,7 +359,7 @@ class BadInputTest extends SingleBrokerTestBase {
     void invalidTopicCreationIsRejectedWithReason() {
         String existing = newTopic(1);
 
-        for (String name : List.of("a/b", "x".repeat(300), "", "..", "__mine")) {
+        for (String name : List.of("a/b", "x".repeat(300), "", "..", "__metadata")) {
             GrpcError error = failure(() -> create(name, 1, 1));
             assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
             assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_TOPIC_NAME);

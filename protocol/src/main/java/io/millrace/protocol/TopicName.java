@@ -16,8 +16,8 @@ public final class TopicName {
      */
     public static final int NEW_LENGTH_MAX = 180;
 
-    /** The prefix reserved for internal topics. */
-    public static final String INTERNAL_PREFIX = "__";
+/** The prefix that is reserved for the internal topics of later releases. */
+private static final String RESERVED_PREFIX = "__millrace";
 
     /** The internal topic that stores routes and their progress. */
     public static final String ROUTES = "__routes";
@@ -44,7 +44,10 @@ public final class TopicName {
     /** The suffix that turns a topic's name into the name of its dead-letter topic. */
     public static final String DEAD_LETTER_SUFFIX = ".dlq";
 
-    private TopicName() {}
+    /** The metadata log, and the internal topics of Kafka, which tools would misread if users could create them. */
+private static final Set<String> OTHER_INTERNAL_TOPICS = Set.of("__metadata", "__cluster_metadata", "__consumer_offsets", "__share_group_state", "__transaction_state");
+
+private TopicName() {}
 
     /** Returns the topic whose dead letters a topic with this name holds. Neither topic needs to exist. */
     public static Optional<String> deadLetterSource(String name) {
@@ -82,13 +85,13 @@ public final class TopicName {
     public static Optional<String> validationErrorForCreate(String name) {
         Optional<String> problem = validationError(name);
         if (problem.isEmpty() && isInternal(name)) {
-            return Optional.of("topic names that begin with '" + INTERNAL_PREFIX + "' are reserved: '" + name + "'");
+            return Optional.of("the name '" + name + "' is reserved for an internal topic");
         }
         return problem;
     }
 
     public static boolean isInternal(String name) {
-        return name.startsWith(INTERNAL_PREFIX);
+        return name.startsWith("__") && (COORDINATOR_TOPICS.contains(name) || OTHER_INTERNAL_TOPICS.contains(name) || name.startsWith(RESERVED_PREFIX));
     }
 
     /**

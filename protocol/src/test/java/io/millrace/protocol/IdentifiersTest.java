@@ -52,7 +52,9 @@ class IdentifiersTest {
         assertThat(TopicName.validationError("__metadata")).isEmpty();
         assertThat(TopicName.isInternal("__metadata")).isTrue();
         assertThat(TopicName.validationErrorForCreate("__metadata"))
-                .contains("topic names that begin with '__' are reserved: '__metadata'");
+                .contains("the name '__metadata' is reserved for an internal topic");
+assertThat(TopicName.validationErrorForCreate("__consumer_offsets")).isPresent();
+assertThat(TopicName.validationErrorForCreate("__debezium-heartbeat.db")).isEmpty();
         assertThat(TopicName.validationErrorForCreate("_metadata")).isEmpty();
         assertThat(TopicName.validationErrorForCreate("")).contains("a topic name must not be empty");
     }

@@ -113,7 +113,7 @@ public final class TopicCommands implements Runnable {
         @Parameters(
                 paramLabel = "TOPIC",
                 description = "Topic name: 1 to " + TopicName.NEW_LENGTH_MAX
-                        + " characters from a-z A-Z 0-9 . _ - that do not start with two underscores.")
+                        + " characters from a-z A-Z 0-9 . _ -")
         private String topic;
 
         @Option(

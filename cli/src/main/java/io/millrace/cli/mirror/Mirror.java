@@ -1,5 +1,6 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.protocol.TopicName;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
@@ -74,8 +75,8 @@ final class Mirror implements AutoCloseable {
         topics.clear();
         for (SourceCluster.Topic topic :
                 source.topics(options.topics.asMatchPredicate().and(name -> !name.equals(MirroredTopics.ORIGINS)))) {
-            if (topic.name().startsWith("__")) {
-                warn("topic '" + topic.name() + "' is not copied, because names that start with __ are reserved");
+            if (TopicName.isInternal(topic.name())) {
+                warn("topic '" + topic.name() + "' is not copied, because its name is reserved for an internal topic");
             } else if (copies.prepare(clusterId, topic)) {
                 topics.put(topic.name(), topic);
             } else {

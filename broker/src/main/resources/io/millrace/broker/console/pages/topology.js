@@ -5,7 +5,7 @@ import { badge, Card, Check, Empty, href, html, loaded, Page, Table, Warnings } 
 
 const DRAWN_MAX = 120;
 
-export const isInternal = topic => topic.name.startsWith('__');
+export const isInternal = topic => /^__(metadata|groups|transactions|shares|routes|scheduler(_payloads)?)$/.test(topic.name);
 
 export function Topology({ status }) {
   const topics = useLoad(() => get('topics'), [], 1500);
