@@ -65,7 +65,11 @@ public sealed interface ApiError {
      *
      * @param index the record's position in the batch, starting at 0
      */
-    record InvalidRecord(int index, ApiError cause) implements ApiError {}
+    record InvalidRecord(int index, ApiError cause, List<InvalidRecord> later) implements ApiError {
+public InvalidRecord(int index, ApiError cause) {
+this(index, cause, List.of());
+}
+}
 
     /**
      * An atomic request contains invalid messages. It is reported with the error of the first one.

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.produce;
 
+import java.util.ArrayList;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
@@ -13,10 +14,13 @@ import java.util.Optional;
 
 /** The rules for the headers of records, and a topic's rules for keys and timestamps at the time of one request. */
 public final class RecordRules {
-    private final long nowMillis;
+    private static final int LATER_ERRORS_MAX = 1_000;
+
+private final long nowMillis;
     private final boolean requiresKey;
     private final long aheadMillisMax;
     private final long behindMillisMax;
+private int errors;
 
     RecordRules(TopicSettings settings, long nowMillis) {
         this.nowMillis = nowMillis;
@@ -40,17 +44,23 @@ public final class RecordRules {
         return Optional.empty();
     }
 
-    /** Returns the error for the first invalid record of a batch. Decodes the records only if a rule requires it. */
+    /** Returns the error for the invalid records of a batch. Decodes the records only if a rule requires it. */
     Optional<ApiError> check(RecordBatch batch, int decompressedBytesMax) {
         boolean isAhead = isTooFarAhead(batch.maxTimestampMillis());
         if (isAhead || requiresKey || behindMillisMax != TopicSettings.NO_LIMIT) {
             RecordCursor records = batch.cursor(decompressedBytesMax);
-            for (int i = 0; records.next(); i++) {
-                Optional<ApiError> found = check(records.key() != null, records.timestampMillis());
-                if (found.isPresent()) {
-                    return Optional.of(new ApiError.InvalidRecord(i, found.get()));
-                }
-            }
+            List<ApiError.InvalidRecord> invalid = new ArrayList<>();
+for (int i = 0; (invalid.isEmpty() || errors <= LATER_ERRORS_MAX) && records.next(); i++) {
+Optional<ApiError> found = check(records.key() != null, records.timestampMillis());
+if (found.isPresent()) {
+invalid.add(new ApiError.InvalidRecord(i, found.get()));
+errors++;
+}
+}
+if (!invalid.isEmpty()) {
+ApiError.InvalidRecord first = invalid.remove(0);
+return Optional.of(new ApiError.InvalidRecord(first.index(), first.cause(), invalid));
+}
         }
         return isAhead ? check(true, batch.maxTimestampMillis()) : Optional.empty();
     }

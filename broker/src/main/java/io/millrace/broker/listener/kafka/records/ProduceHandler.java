@@ -156,7 +156,10 @@ final class ProduceHandler {
         if (version < TOPIC_IDS_VERSION || code != Errors.TOPIC_AUTHORIZATION_FAILED) {
             result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(cause)));
         }
-        if (code == Errors.UNKNOWN_PRODUCER_ID) {
+        if (cause instanceof ApiError.InvalidRecord invalid && code != Errors.MESSAGE_TOO_LARGE) {
+addRecordErrors(result, invalid, request);
+}
+if (code == Errors.UNKNOWN_PRODUCER_ID) {
             // Any lower bound will do. With -1, the Java client resends the batch for ever instead of starting an
             // epoch.
             result.setLogStartOffset(0);
@@ -171,7 +174,16 @@ final class ProduceHandler {
                         result.currentLeader().setLeaderId(leader.broker()).setLeaderEpoch(leader.epoch())));
     }
 
-    private static Errors errorCode(ApiError error, int version) {
+    /** Names the invalid records, so that the client can tell them from the rest of their batch (KIP-467). */
+private static void addRecordErrors(PartitionProduceResponse result, ApiError.InvalidRecord invalid, KafkaRequest request) {
+String message = request.entryMessage(() -> KafkaErrors.message(invalid.cause()));
+if (message != null) {
+result.recordErrors().add(new ProduceResponseData.BatchIndexAndErrorMessage().setBatchIndex(invalid.index()).setBatchIndexErrorMessage(message));
+invalid.later().forEach(next -> addRecordErrors(result, next, request));
+}
+}
+
+private static Errors errorCode(ApiError error, int version) {
         if (error instanceof ApiError.InvalidRecord invalid) {
             return errorCode(invalid.cause(), version);
         } else if (error instanceof ApiError.NotAuthorized) {

@@ -1,5 +1,9 @@
 package io.millrace.broker.listener.kafka.records;
 
+import io.millrace.protocol.record.RecordBatchBuilder;
+import org.jspecify.annotations.Nullable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import io.millrace.protocol.Bytes;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.MIB;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.at;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.batch;
@@ -93,7 +97,7 @@ class KafkaRecordsTest {
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        broker = TestBroker.start(directory, Map.of("millrace.auto-create-topics", "on"));
+        broker = TestBroker.start(directory, Map.of("millrace.auto-create-topics", "on", "millrace.cleanup-interval", "1s"));
     }
 
     @AfterAll
@@ -459,7 +463,40 @@ class KafkaRecordsTest {
                 .alterQuota(change.setPrincipal("User:ANONYMOUS").build());
     }
 
-    /** Pitfall 20. Only a checksum error is retriable. */
+    @Test
+void javaProducerLearnsWhichRecordsOfABatchAreInvalid() {
+    String topic = createTopic(broker, 1, 1, Map.of("cleanup.policy", "compact"));
+    Properties properties = KafkaTestClient.properties(broker.clientPort());
+    properties.put("linger.ms", "60000");
+    List<Exception> errors = new CopyOnWriteArrayList<>();
+    try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
+        for (String key : new String[] {"a", null, "b", null}) {
+            var unused = producer.send(new ProducerRecord<>(topic, key, "value"), (written, error) -> errors.add(error));
+        }
+    }
+
+    assertThat(errors).map(error -> error.getClass().getSimpleName()).containsExactly("KafkaException", "InvalidRecordException", "KafkaException", "InvalidRecordException");
+}
+
+@Test
+void fetchPassesTheEmptyLastBatchOfACompactedLog() throws IOException {
+    String topic = createTopic(broker, 1, 1, Map.of("cleanup.policy", "compact", "delete.retention.ms", "0", "max.compaction.lag.ms", "1"));
+    write(topic, 0, keyed(null));
+    while (batches(read(fetch(topic, at(0, 0))).get(0)).get(0).recordCount() > 0) {
+        read(fetch(topic, at(0, 1)).setMinBytes(1).setMaxWaitMs(50));
+    }
+    write(topic, 0, keyed(Bytes.utf8("value")));
+
+    assertThat(batches(read(fetch(topic, at(0, 0))).get(0))).anyMatch(batch -> batch.recordCount() == 1);
+}
+
+private static byte[] keyed(@Nullable Bytes value) {
+    RecordBatchBuilder builder = RecordRequests.builder();
+    builder.tryAppend(System.currentTimeMillis(), Bytes.utf8("key"), value, List.of());
+    return builder.build().toByteArray();
+}
+
+/** Pitfall 20. Only a checksum error is retriable. */
     @Test
     void invalidBatchesAreRejected() throws IOException {
         String topic = topic(1);
