@@ -16,8 +16,8 @@ public final class TopicName {
      */
     public static final int NEW_LENGTH_MAX = 180;
 
-/** The prefix that is reserved for the internal topics of later releases. */
-private static final String RESERVED_PREFIX = "__millrace";
+    /** The prefix that is reserved for the internal topics of later releases. */
+    private static final String RESERVED_PREFIX = "__millrace";
 
     /** The internal topic that stores routes and their progress. */
     public static final String ROUTES = "__routes";
@@ -45,9 +45,10 @@ private static final String RESERVED_PREFIX = "__millrace";
     public static final String DEAD_LETTER_SUFFIX = ".dlq";
 
     /** The metadata log, and the internal topics of Kafka, which tools would misread if users could create them. */
-private static final Set<String> OTHER_INTERNAL_TOPICS = Set.of("__metadata", "__cluster_metadata", "__consumer_offsets", "__share_group_state", "__transaction_state");
+    private static final Set<String> OTHER_INTERNAL_TOPICS = Set.of(
+            "__metadata", "__cluster_metadata", "__consumer_offsets", "__share_group_state", "__transaction_state");
 
-private TopicName() {}
+    private TopicName() {}
 
     /** Returns the topic whose dead letters a topic with this name holds. Neither topic needs to exist. */
     public static Optional<String> deadLetterSource(String name) {
@@ -91,7 +92,10 @@ private TopicName() {}
     }
 
     public static boolean isInternal(String name) {
-        return name.startsWith("__") && (COORDINATOR_TOPICS.contains(name) || OTHER_INTERNAL_TOPICS.contains(name) || name.startsWith(RESERVED_PREFIX));
+        return name.startsWith("__")
+                && (COORDINATOR_TOPICS.contains(name)
+                        || OTHER_INTERNAL_TOPICS.contains(name)
+                        || name.startsWith(RESERVED_PREFIX));
     }
 
     /**

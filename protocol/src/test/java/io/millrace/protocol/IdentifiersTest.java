@@ -53,8 +53,9 @@ class IdentifiersTest {
         assertThat(TopicName.isInternal("__metadata")).isTrue();
         assertThat(TopicName.validationErrorForCreate("__metadata"))
                 .contains("the name '__metadata' is reserved for an internal topic");
-assertThat(TopicName.validationErrorForCreate("__consumer_offsets")).isPresent();
-assertThat(TopicName.validationErrorForCreate("__debezium-heartbeat.db")).isEmpty();
+        assertThat(TopicName.validationErrorForCreate("__consumer_offsets")).isPresent();
+        assertThat(TopicName.validationErrorForCreate("__debezium-heartbeat.db"))
+                .isEmpty();
         assertThat(TopicName.validationErrorForCreate("_metadata")).isEmpty();
         assertThat(TopicName.validationErrorForCreate("")).contains("a topic name must not be empty");
     }

@@ -277,7 +277,7 @@ class CliWithBrokersTest {
                 "cluster",
                 "cluster status",
                 "cluster features",
-"cluster stalled-writes",
+                "cluster stalled-writes",
                 "cluster voters list",
                 "context list",
                 "whoami",

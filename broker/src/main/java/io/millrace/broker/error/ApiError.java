@@ -64,12 +64,13 @@ public sealed interface ApiError {
      * The rejection of an encoded batch because of one of its records.
      *
      * @param index the record's position in the batch, starting at 0
+     * @param later further invalid records of the batch; it may be incomplete
      */
     record InvalidRecord(int index, ApiError cause, List<InvalidRecord> later) implements ApiError {
-public InvalidRecord(int index, ApiError cause) {
-this(index, cause, List.of());
-}
-}
+        public InvalidRecord(int index, ApiError cause) {
+            this(index, cause, List.of());
+        }
+    }
 
     /**
      * An atomic request contains invalid messages. It is reported with the error of the first one.

@@ -1,6 +1,5 @@
 package io.millrace.cli.mirror;
 
-import io.millrace.protocol.TopicName;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
@@ -8,6 +7,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.producer.PartitionImporter;
+import io.millrace.protocol.TopicName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;

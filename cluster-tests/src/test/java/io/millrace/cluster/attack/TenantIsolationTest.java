@@ -111,10 +111,10 @@ class TenantIsolationTest {
 
     @Test
     void duplicateTopicsFromAUserWithoutRights() throws Exception {
-        admin.security().createUser("nobody", PASSWORD);
+        admin.security().createUser("guest", PASSWORD);
         ByteBuffer body = produceRequest(120_000).putInt(20_000).put(new byte[120_000]);
 
-        flood(8, () -> kafkaCall("nobody", body));
+        flood(8, () -> kafkaCall("guest", body));
     }
 
     @Test

@@ -29,7 +29,7 @@ public final class FairExecutor extends ThreadPoolExecutor {
         this.queue = new FairQueue<>(threads);
     }
 
-    /** Submits a task of the current tenant. An actor belongs to the tenant in its name, whoever sends to it. */
+    /** Submits a task of the current tenant. An actor belongs to the tenant in its name. */
     @Override
     public void execute(Runnable task) {
         Tenant tenant = task instanceof Mailbox mailbox

@@ -15,7 +15,6 @@ import java.util.function.Supplier;
  */
 public final class PartitionShares {
 
-
     private ClusterMetadata counted = ClusterMetadata.EMPTY;
     private Capacity counts = of(counted);
 
@@ -23,10 +22,10 @@ public final class PartitionShares {
 
     /** Counts the partitions of all topics. */
     public static Capacity of(ClusterMetadata metadata) {
-        Capacity partitions = new Capacity("partitions", PartitionLimit.of(metadata.activeBrokers().size()));
+        Capacity partitions = new Capacity(
+                "partitions", PartitionLimit.of(metadata.activeBrokers().size()));
         metadata.topics()
                 .values()
-
                 .forEach(topic -> partitions.add(Owner.ofAccount(topic.owner()), topic.partitionCount()));
         return partitions;
     }

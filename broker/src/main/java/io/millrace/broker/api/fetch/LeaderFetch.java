@@ -161,9 +161,17 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                             .map(chunk -> Bytes.wrap(chunk.array(), chunk.arrayOffset(), chunk.sizeBytes()))
                             .toList();
             total += fits ? size : 0;
-            var aborted = fetched.aborted().stream().filter(any -> fits).map(it -> new LeaderReadApi.AbortedTransaction(it.producerId(), it.firstOffset())).toList();
-partitions.add(new LeaderReadApi.PartitionRecords(
-                    batches, aborted, fetched.logStartOffset(), fetched.highWatermark(), fetched.lastStableOffset(), null));
+            var aborted = fetched.aborted().stream()
+                    .filter(any -> fits)
+                    .map(it -> new LeaderReadApi.AbortedTransaction(it.producerId(), it.firstOffset()))
+                    .toList();
+            partitions.add(new LeaderReadApi.PartitionRecords(
+                    batches,
+                    aborted,
+                    fetched.logStartOffset(),
+                    fetched.highWatermark(),
+                    fetched.lastStableOffset(),
+                    null));
         }
         reservation.resize(total + (long) outcomes.size() * PARTITION_OVERHEAD_BYTES);
         return new LeaderReadApi.Fetched(partitions, total, 0);

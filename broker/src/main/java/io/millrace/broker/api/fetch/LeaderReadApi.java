@@ -44,7 +44,8 @@ public final class LeaderReadApi {
      * @param batches whole batches, the first of which may start before the requested offset
      */
     public record PartitionRecords(
-            List<Bytes> batches, List<AbortedTransaction> aborted,
+            List<Bytes> batches,
+            List<AbortedTransaction> aborted,
             long logStartOffset,
             long highWatermark,
             long lastStableOffset,
@@ -55,9 +56,9 @@ public final class LeaderReadApi {
     }
 
     /** A producer whose batches the client must skip, from an offset up to its next marker. */
-public record AbortedTransaction(long producerId, long firstOffset) {}
+    public record AbortedTransaction(long producerId, long firstOffset) {}
 
-/**
+    /**
      * The result of a fetch.
      *
      * @param sizeBytes the size of all batches
@@ -149,7 +150,13 @@ public record AbortedTransaction(long producerId, long firstOffset) {}
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         LeaderFetch fetch = new LeaderFetch(
-                backend, specs, ReadMode.leader(readCommitted).forKafkaClient(), context, reservation, waitUntil, now + timeoutMillis);
+                backend,
+                specs,
+                ReadMode.leader(readCommitted).forKafkaClient(),
+                context,
+                reservation,
+                waitUntil,
+                now + timeoutMillis);
         long heapBytes = ThrottledRead.HEAP_BYTES + (long) specs.size() * LeaderFetch.PARTITION_OVERHEAD_BYTES;
         return reservation.releaseOnFailure(
                 () -> new ThrottledRead<>(context, fetch, limits, heapBytes, now + timeoutMillis / 2)

@@ -1,6 +1,5 @@
 package io.millrace.broker.api.produce;
 
-import java.util.ArrayList;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
@@ -9,6 +8,7 @@ import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.v1.Record;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -16,11 +16,11 @@ import java.util.Optional;
 public final class RecordRules {
     private static final int LATER_ERRORS_MAX = 1_000;
 
-private final long nowMillis;
+    private final long nowMillis;
     private final boolean requiresKey;
     private final long aheadMillisMax;
     private final long behindMillisMax;
-private int errors;
+    private int errors;
 
     RecordRules(TopicSettings settings, long nowMillis) {
         this.nowMillis = nowMillis;
@@ -50,17 +50,17 @@ private int errors;
         if (isAhead || requiresKey || behindMillisMax != TopicSettings.NO_LIMIT) {
             RecordCursor records = batch.cursor(decompressedBytesMax);
             List<ApiError.InvalidRecord> invalid = new ArrayList<>();
-for (int i = 0; (invalid.isEmpty() || errors <= LATER_ERRORS_MAX) && records.next(); i++) {
-Optional<ApiError> found = check(records.key() != null, records.timestampMillis());
-if (found.isPresent()) {
-invalid.add(new ApiError.InvalidRecord(i, found.get()));
-errors++;
-}
-}
-if (!invalid.isEmpty()) {
-ApiError.InvalidRecord first = invalid.remove(0);
-return Optional.of(new ApiError.InvalidRecord(first.index(), first.cause(), invalid));
-}
+            for (int i = 0; (invalid.isEmpty() || errors <= LATER_ERRORS_MAX) && records.next(); i++) {
+                Optional<ApiError> found = check(records.key() != null, records.timestampMillis());
+                if (found.isPresent()) {
+                    invalid.add(new ApiError.InvalidRecord(i, found.get()));
+                    errors++;
+                }
+            }
+            if (!invalid.isEmpty()) {
+                ApiError.InvalidRecord first = invalid.remove(0);
+                return Optional.of(new ApiError.InvalidRecord(first.index(), first.cause(), invalid));
+            }
         }
         return isAhead ? check(true, batch.maxTimestampMillis()) : Optional.empty();
     }

@@ -28,7 +28,7 @@ public record RequestContext(Session session, ConnectionId connection, OptionalL
         return session.principal();
     }
 
-    /** Returns who pays for the caller's work: its principal, its address until it has one, or its connection without security. */
+    /** Returns the caller's tenant: its principal, its address until it has one, or its connection without security. */
     public Tenant tenant(Authenticator authenticator) {
         if (!authenticator.isEnabled()) {
             return new Tenant(connection.key());

@@ -11,7 +11,7 @@ import java.util.function.LongFunction;
  * so a newly loaded state machine must request the unfinished ones again, and an effect must be safe to repeat.
  */
 public interface Effect {
-    /** Returns who pays for the work: a principal, or the group or topic if there is none. */
+    /** Returns the tenant that pays for the work: a principal, or the group or topic if there is none. */
     default String tenant() {
         return "";
     }

@@ -65,7 +65,7 @@ final class EffectQueue {
 
     void onSucceeded(Attempt attempt) {
         attempt.finish();
-        // A quota may only have postponed a write, so its failure is kept until its records are finished.
+        // The failure of a write is kept until its records are finished.
         if (!failures.isEmpty() && !attempt.effect().writesMessages()) {
             failures.remove(attempt.effect().retryKey());
         }

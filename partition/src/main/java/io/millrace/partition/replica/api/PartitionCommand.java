@@ -98,11 +98,11 @@ public sealed interface PartitionCommand extends ReplicaMessage {
         }
 
         /** Returns a copy of this fetch that starts at another offset. */
-public Fetch at(long newOffset) {
-return new Fetch(requestId, newOffset, maxBytes, minBytes, maxWaitMillis, mode, zeroCopyBytesMax, replyTo);
-}
+        public Fetch at(long newOffset) {
+            return new Fetch(requestId, newOffset, maxBytes, minBytes, maxWaitMillis, mode, zeroCopyBytesMax, replyTo);
+        }
 
-/** Returns a linearizable copy of this fetch. */
+        /** Returns a linearizable copy of this fetch. */
         public Fetch linearizable() {
             ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true, mode.readCommitted(), mode.kafkaClient());
             return new Fetch(

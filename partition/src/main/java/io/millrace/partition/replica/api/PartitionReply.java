@@ -65,10 +65,18 @@ public sealed interface PartitionReply {
      * @param lastStableOffset the first offset of the oldest open transaction, or the high watermark if there is none
      * @param aborted the aborted transactions among the batches; empty without {@link ReadMode#kafkaClient}
      */
-record Fetched(long requestId, LogSlice batches, long logStartOffset, long highWatermark, long lastStableOffset, List<AbortedTransaction> aborted) implements PartitionReply {
-public Fetched(long requestId, LogSlice batches, long logStartOffset, long highWatermark, long lastStableOffset) {
-this(requestId, batches, logStartOffset, highWatermark, lastStableOffset, List.of());
-}
+    record Fetched(
+            long requestId,
+            LogSlice batches,
+            long logStartOffset,
+            long highWatermark,
+            long lastStableOffset,
+            List<AbortedTransaction> aborted)
+            implements PartitionReply {
+        public Fetched(
+                long requestId, LogSlice batches, long logStartOffset, long highWatermark, long lastStableOffset) {
+            this(requestId, batches, logStartOffset, highWatermark, lastStableOffset, List.of());
+        }
 
         public Fetched(long requestId, LogSlice batches, long logStartOffset, long highWatermark) {
             this(requestId, batches, logStartOffset, highWatermark, highWatermark);

@@ -20,10 +20,10 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
     private static final int READ_COMMITTED = 4;
 
     public ReadMode(boolean anyReplica, boolean linearizable, boolean readCommitted) {
-this(anyReplica, linearizable, readCommitted, false);
-}
+        this(anyReplica, linearizable, readCommitted, false);
+    }
 
-/** Creates a mode that also reads the records of open and aborted transactions. */
+    /** Creates a mode that also reads the records of open and aborted transactions. */
     public ReadMode(boolean anyReplica, boolean linearizable) {
         this(anyReplica, linearizable, false);
     }
@@ -34,10 +34,10 @@ this(anyReplica, linearizable, readCommitted, false);
     }
 
     public ReadMode forKafkaClient() {
-return new ReadMode(anyReplica, linearizable, readCommitted, true);
-}
+        return new ReadMode(anyReplica, linearizable, readCommitted, true);
+    }
 
-/** Returns the offset at which a read in this mode ends. */
+    /** Returns the offset at which a read in this mode ends. */
     public long endOffset(long highWatermark, long lastStableOffset) {
         return readCommitted ? lastStableOffset : highWatermark;
     }

@@ -1,17 +1,17 @@
 package io.millrace.partition.replica.fetch;
 
-import java.util.Set;
-import java.util.HashSet;
-import io.millrace.partition.replica.api.AbortedTransaction;
 import io.millrace.partition.producer.AbortedTransactions;
 import io.millrace.partition.producer.TransactionIndex;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.AbortedTransaction;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchFilter;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /** The filter of a committed read. It removes the batches of open and aborted transactions, and keeps markers. Pure. */
 public final class CommittedBatches {
@@ -64,23 +64,23 @@ public final class CommittedBatches {
     }
 
     /**
- * Lists the aborted transactions that have batches in a slice, by offset. KafkaJS takes one entry for each record, so
- * each entry starts at a batch of the slice.
- */
-static List<AbortedTransaction> listAborted(LogSlice slice, AbortedTransactions aborted) {
-    List<AbortedTransaction> listed = new ArrayList<>();
-    Set<Long> unfinished = new HashSet<>();
-    for (RecordBatch batch : slice.batches()) {
-        if (batch.isControl()) {
-            unfinished.remove(batch.producerId());
-        } else if (isAborted(batch, aborted) && unfinished.add(batch.producerId())) {
-            listed.add(new AbortedTransaction(batch.producerId(), batch.baseOffset()));
+     * Lists the aborted transactions that have batches in a slice, by offset. KafkaJS takes one entry for each record, so
+     * each entry starts at a batch of the slice.
+     */
+    static List<AbortedTransaction> listAborted(LogSlice slice, AbortedTransactions aborted) {
+        List<AbortedTransaction> listed = new ArrayList<>();
+        Set<Long> unfinished = new HashSet<>();
+        for (RecordBatch batch : slice.batches()) {
+            if (batch.isControl()) {
+                unfinished.remove(batch.producerId());
+            } else if (isAborted(batch, aborted) && unfinished.add(batch.producerId())) {
+                listed.add(new AbortedTransaction(batch.producerId(), batch.baseOffset()));
+            }
         }
+        return listed;
     }
-    return listed;
-}
 
-/** Returns whether a batch holds records of an aborted transaction. */
+    /** Returns whether a batch holds records of an aborted transaction. */
     public static boolean isAborted(RecordBatch batch, AbortedTransactions aborted) {
         // Use the last offset, because the first batch may begin before the range of the aborted transactions.
         return batch.isTransactional()

@@ -1,6 +1,5 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.replica.api.AbortedTransaction;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
@@ -19,6 +18,7 @@ import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.transport.PeerMessaging;
+import io.millrace.partition.replica.api.AbortedTransaction;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
@@ -406,9 +406,11 @@ public final class ReadHandler {
             serve(fetch); // the records were deleted during the read
         } else if (read.batches().isEmpty()) {
             reject(fetch); // after a restart, a follower's high watermark can be below the end of its compacted log
-        } else if (fetch.mode().kafkaClient() && read.batches().nextOffset() < endOffset(fetch) && read.batches().batches().stream().allMatch(batch -> batch.recordCount() == 0)) {
-serve(fetch.at(read.batches().nextOffset())); // KafkaJS would fetch the empty last batch for ever
-} else {
+        } else if (fetch.mode().kafkaClient()
+                && read.batches().nextOffset() < endOffset(fetch)
+                && read.batches().batches().stream().allMatch(batch -> batch.recordCount() == 0)) {
+            serve(fetch.at(read.batches().nextOffset())); // KafkaJS would fetch the empty last batch for ever
+        } else {
             filterAndRespond(fetch, read.batches(), 0);
         }
     }
@@ -490,16 +492,18 @@ serve(fetch.at(read.batches().nextOffset())); // KafkaJS would fetch the empty l
             readEntries(fetch);
         } else {
             AbortedTransactions aborted = transactions.aborted(fetch.offset(), batches.nextOffset());
-            LogSlice kept = CommittedBatches.filter(batches, stable, fetch.mode().kafkaClient() ? AbortedTransactions.NONE : aborted);
-delayOrRespond(fetch, kept, fetch.mode().kafkaClient() ? CommittedBatches.listAborted(kept, aborted) : List.of());
+            LogSlice kept = CommittedBatches.filter(
+                    batches, stable, fetch.mode().kafkaClient() ? AbortedTransactions.NONE : aborted);
+            delayOrRespond(
+                    fetch, kept, fetch.mode().kafkaClient() ? CommittedBatches.listAborted(kept, aborted) : List.of());
         }
     }
 
     private void delayOrRespond(Fetch fetch, LogSlice batches) {
-delayOrRespond(fetch, batches, List.of());
-}
+        delayOrRespond(fetch, batches, List.of());
+    }
 
-private void delayOrRespond(Fetch fetch, LogSlice batches, List<AbortedTransaction> aborted) {
+    private void delayOrRespond(Fetch fetch, LogSlice batches, List<AbortedTransaction> aborted) {
         // A result that ends before the readable records do has hit the size limit, so waiting would add nothing.
         boolean hitSizeLimit = !batches.isEmpty() && batches.nextOffset() < endOffset(fetch);
         boolean hasEnoughBytes =
@@ -511,7 +515,9 @@ private void delayOrRespond(Fetch fetch, LogSlice batches, List<AbortedTransacti
                     batches,
                     replica.logStartOffset(),
                     replica.offsets().highWatermark(),
-                    replica.lastStableOffset(), aborted); if (PeerMessaging.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
+                    replica.lastStableOffset(),
+                    aborted);
+            if (PeerMessaging.tryTell(fetch.replyTo(), fetched, batches.sizeBytes())) {
                 load.fetched(batches.sizeBytes());
             } else {
                 respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), PeerMessaging.WINDOW_BYTES));

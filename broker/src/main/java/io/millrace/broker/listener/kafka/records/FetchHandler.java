@@ -26,7 +26,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227). 
+ * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227).
  */
 final class FetchHandler {
     private static final int CLIENT_PAUSES_VERSION = 8;
@@ -140,7 +140,11 @@ final class FetchHandler {
             result.setHighWatermark(records.highWatermark())
                     .setLastStableOffset(records.lastStableOffset())
                     .setLogStartOffset(records.logStartOffset())
-.setAbortedTransactions(records.aborted().stream().map(it -> new FetchResponseData.AbortedTransaction().setProducerId(it.producerId()).setFirstOffset(it.firstOffset())).toList())
+                    .setAbortedTransactions(records.aborted().stream()
+                            .map(it -> new FetchResponseData.AbortedTransaction()
+                                    .setProducerId(it.producerId())
+                                    .setFirstOffset(it.firstOffset()))
+                            .toList())
                     .setRecords(new RecordChunks(records.batches().stream()
                             .map(chunk -> ByteBuffer.wrap(chunk.unsafeArray(), chunk.unsafeOffset(), chunk.size()))
                             .toList()));

@@ -157,9 +157,9 @@ final class ProduceHandler {
             result.setErrorMessage(request.entryMessage(() -> KafkaErrors.message(cause)));
         }
         if (cause instanceof ApiError.InvalidRecord invalid && code != Errors.MESSAGE_TOO_LARGE) {
-addRecordErrors(result, invalid, request);
-}
-if (code == Errors.UNKNOWN_PRODUCER_ID) {
+            addRecordErrors(result, invalid, request);
+        }
+        if (code == Errors.UNKNOWN_PRODUCER_ID) {
             // Any lower bound will do. With -1, the Java client resends the batch for ever instead of starting an
             // epoch.
             result.setLogStartOffset(0);
@@ -174,16 +174,20 @@ if (code == Errors.UNKNOWN_PRODUCER_ID) {
                         result.currentLeader().setLeaderId(leader.broker()).setLeaderEpoch(leader.epoch())));
     }
 
-    /** Names the invalid records, so that the client can tell them from the rest of their batch (KIP-467). */
-private static void addRecordErrors(PartitionProduceResponse result, ApiError.InvalidRecord invalid, KafkaRequest request) {
-String message = request.entryMessage(() -> KafkaErrors.message(invalid.cause()));
-if (message != null) {
-result.recordErrors().add(new ProduceResponseData.BatchIndexAndErrorMessage().setBatchIndex(invalid.index()).setBatchIndexErrorMessage(message));
-invalid.later().forEach(next -> addRecordErrors(result, next, request));
-}
-}
+    /** Names the invalid records, so that the client can resend the rest of their batch (KIP-467). */
+    private static void addRecordErrors(
+            PartitionProduceResponse result, ApiError.InvalidRecord invalid, KafkaRequest request) {
+        String message = request.entryMessage(() -> KafkaErrors.message(invalid.cause()));
+        if (message != null) {
+            result.recordErrors()
+                    .add(new ProduceResponseData.BatchIndexAndErrorMessage()
+                            .setBatchIndex(invalid.index())
+                            .setBatchIndexErrorMessage(message));
+            invalid.later().forEach(next -> addRecordErrors(result, next, request));
+        }
+    }
 
-private static Errors errorCode(ApiError error, int version) {
+    private static Errors errorCode(ApiError error, int version) {
         if (error instanceof ApiError.InvalidRecord invalid) {
             return errorCode(invalid.cause(), version);
         } else if (error instanceof ApiError.NotAuthorized) {

@@ -1,9 +1,5 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.protocol.record.RecordBatchBuilder;
-import org.jspecify.annotations.Nullable;
-import java.util.concurrent.CopyOnWriteArrayList;
-import io.millrace.protocol.Bytes;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.MIB;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.at;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.batch;
@@ -26,8 +22,10 @@ import com.google.protobuf.ByteString;
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Idempotence;
 import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
@@ -70,6 +68,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -79,6 +78,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -97,7 +97,8 @@ class KafkaRecordsTest {
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        broker = TestBroker.start(directory, Map.of("millrace.auto-create-topics", "on", "millrace.cleanup-interval", "1s"));
+        broker = TestBroker.start(
+                directory, Map.of("millrace.auto-create-topics", "on", "millrace.cleanup-interval", "1s"));
     }
 
     @AfterAll
@@ -464,39 +465,47 @@ class KafkaRecordsTest {
     }
 
     @Test
-void javaProducerLearnsWhichRecordsOfABatchAreInvalid() {
-    String topic = createTopic(broker, 1, 1, Map.of("cleanup.policy", "compact"));
-    Properties properties = KafkaTestClient.properties(broker.clientPort());
-    properties.put("linger.ms", "60000");
-    List<Exception> errors = new CopyOnWriteArrayList<>();
-    try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
-        for (String key : new String[] {"a", null, "b", null}) {
-            var unused = producer.send(new ProducerRecord<>(topic, key, "value"), (written, error) -> errors.add(error));
+    void javaProducerLearnsWhichRecordsOfABatchAreInvalid() {
+        String topic = createTopic(broker, 1, 1, Map.of("cleanup.policy", "compact"));
+        Properties properties = KafkaTestClient.properties(broker.clientPort());
+        properties.put("linger.ms", "60000");
+        List<Exception> errors = new CopyOnWriteArrayList<>();
+        try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
+            for (String key : new String[] {"a", null, "b", null}) {
+                var unused =
+                        producer.send(new ProducerRecord<>(topic, key, "value"), (written, error) -> errors.add(error));
+            }
         }
+
+        assertThat(errors)
+                .map(error -> error.getClass().getSimpleName())
+                .containsExactly(
+                        "KafkaException", "InvalidRecordException", "KafkaException", "InvalidRecordException");
     }
 
-    assertThat(errors).map(error -> error.getClass().getSimpleName()).containsExactly("KafkaException", "InvalidRecordException", "KafkaException", "InvalidRecordException");
-}
+    @Test
+    void fetchPassesTheEmptyLastBatchOfACompactedLog() throws IOException {
+        String topic = createTopic(
+                broker,
+                1,
+                1,
+                Map.of("cleanup.policy", "compact", "delete.retention.ms", "0", "max.compaction.lag.ms", "1"));
+        write(topic, 0, keyed(null));
+        while (batches(read(fetch(topic, at(0, 0))).get(0)).get(0).recordCount() > 0) {
+            read(fetch(topic, at(0, 1)).setMinBytes(1).setMaxWaitMs(50));
+        }
+        write(topic, 0, keyed(Bytes.utf8("value")));
 
-@Test
-void fetchPassesTheEmptyLastBatchOfACompactedLog() throws IOException {
-    String topic = createTopic(broker, 1, 1, Map.of("cleanup.policy", "compact", "delete.retention.ms", "0", "max.compaction.lag.ms", "1"));
-    write(topic, 0, keyed(null));
-    while (batches(read(fetch(topic, at(0, 0))).get(0)).get(0).recordCount() > 0) {
-        read(fetch(topic, at(0, 1)).setMinBytes(1).setMaxWaitMs(50));
+        assertThat(batches(read(fetch(topic, at(0, 0))).get(0))).anyMatch(batch -> batch.recordCount() == 1);
     }
-    write(topic, 0, keyed(Bytes.utf8("value")));
 
-    assertThat(batches(read(fetch(topic, at(0, 0))).get(0))).anyMatch(batch -> batch.recordCount() == 1);
-}
+    private static byte[] keyed(@Nullable Bytes value) {
+        RecordBatchBuilder builder = RecordRequests.builder();
+        builder.tryAppend(System.currentTimeMillis(), Bytes.utf8("key"), value, List.of());
+        return builder.build().toByteArray();
+    }
 
-private static byte[] keyed(@Nullable Bytes value) {
-    RecordBatchBuilder builder = RecordRequests.builder();
-    builder.tryAppend(System.currentTimeMillis(), Bytes.utf8("key"), value, List.of());
-    return builder.build().toByteArray();
-}
-
-/** Pitfall 20. Only a checksum error is retriable. */
+    /** Pitfall 20. Only a checksum error is retriable. */
     @Test
     void invalidBatchesAreRejected() throws IOException {
         String topic = topic(1);
