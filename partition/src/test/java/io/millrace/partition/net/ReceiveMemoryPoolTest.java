@@ -3,6 +3,7 @@ package io.millrace.partition.net;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.net.ReceiveMemoryPool.Account;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,7 +59,7 @@ class ReceiveMemoryPoolTest {
 
     @Test
     void accountLeavesItsAddressWhenItAuthenticates() {
-        AtomicReference<Object> holder = new AtomicReference<>(new InetSocketAddress("127.0.0.1", 0).getAddress());
+        AtomicReference<Object> holder = new AtomicReference<>(InetAddress.getLoopbackAddress());
         Account bob = pool.open(holder::get, () -> evicted.add("bob"));
         bob.charge(10);
         holder.set("User:bob");
