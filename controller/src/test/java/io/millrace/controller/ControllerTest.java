@@ -757,7 +757,7 @@ class ControllerTest {
         assertThat(description.decisions().get(0).request()).contains("create topic a/b");
         assertThat(description.decisions().get(0).outcome()).contains("rejected: the name 'a/b'");
         for (int i = 0; i < SETTINGS.decisionLogSize(); i++) {
-            create("__" + i, 10_000);
+            create("__millrace" + i, 10_000);
             replies.receiveMessage();
         }
         assertThat(describe().decisions()).hasSize(SETTINGS.decisionLogSize());

@@ -80,7 +80,7 @@ class AclAuthorizerTest {
 
     private static boolean expected(List<Acl> rules, Operation operation, Resource requested) {
         Resource resource =
-                requested.type() == Resource.Type.TOPIC && requested.name().startsWith("__")
+                requested.type() == Resource.Type.TOPIC && requested.name().equals("__groups")
                         ? Resource.CLUSTER
                         : requested;
         boolean denied = matches(rules, Acl.Permission.DENY, List.of(operation), resource);
@@ -97,7 +97,7 @@ class AclAuthorizerTest {
         }
         return operation == IDEMPOTENT_WRITE
                 && resource.equals(Resource.CLUSTER)
-                && List.of("a", "ab", "abc", "b", "az", "abz", "abcz", "bz", "z").stream()
+                && List.of("a", "ab", "abc", "b", "az", "abz", "abcz", "bz", "z", "__groupsz").stream()
                         .anyMatch(name -> expected(rules, WRITE, Resource.topic(name)));
     }
 
