@@ -107,7 +107,7 @@ public final class TlsErrors {
                     address,
                     "client_certificate_rejected",
                     "it rejected the client certificate (TLS alert " + alert + "); use a certificate that has not"
-                            + " expired and is issued by the broker's millrace.security.tls.client-ca or ca",
+                            + " expired or been revoked, from the broker's millrace.security.tls.client-ca or ca",
                     thrown));
         }
         if (List.of("protocol_version", "handshake_failure", "insufficient_security")
