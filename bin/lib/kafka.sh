@@ -12,3 +12,34 @@ download_kafka_tools() {
   mvn -B -q -f "$project" -Dkafka.version="$KAFKA_VERSION" package >&2
   touch "$KAFKA_LIB/complete"
 }
+
+# Starts a single-node Kafka as a background job, whose pid is then in $!. It logs to DIRECTORY/kafka.log.
+# Usage: start_kafka DIRECTORY PORT CONTROLLER_PORT [NAME=VALUE...]
+start_kafka() {
+  local directory=$1
+  local java=(java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx1g -Dorg.slf4j.simpleLogger.defaultLogLevel=warn
+    -cp "$KAFKA_LIB/*")
+  cat >"$directory/kafka.properties" <<END
+process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://127.0.0.1:$2,CONTROLLER://127.0.0.1:$3
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@127.0.0.1:$3
+log.dirs=$directory/data
+log.cleaner.backoff.ms=500
+log.cleaner.dedupe.buffer.size=4194304
+group.initial.rebalance.delay.ms=0
+offsets.topic.num.partitions=1
+offsets.topic.replication.factor=1
+transaction.state.log.num.partitions=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+share.coordinator.state.topic.num.partitions=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+$(printf '%s\n' "${@:4}")
+END
+  "${java[@]}" kafka.tools.StorageTool format -t bWlsbHJhY2UtbWlycm9yMQ -c "$directory/kafka.properties" \
+    >"$directory/kafka.log" 2>&1 || { cat "$directory/kafka.log" >&2 && return 1; }
+  "${java[@]}" kafka.Kafka "$directory/kafka.properties" >"$directory/kafka.log" 2>&1 &
+}

@@ -1,0 +1,99 @@
+package io.millrace.broker.listener.kafka.differential;
+
+import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.shaded.kafka.common.message.MetadataRequestData;
+import io.millrace.shaded.kafka.common.message.MetadataResponseData;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+
+/** The real Kafka. It starts on first use, and ends with this JVM. */
+final class KafkaProcess {
+    /** The shell waits for the end of its input, so Kafka also stops if this JVM is killed. */
+    private static final String SCRIPT =
+            """
+            set -e
+            MILLRACE_HOME=$(cd .. && pwd)
+            . "$MILLRACE_HOME/bin/lib/kafka.sh"
+            download_kafka_tools
+            start_kafka "$@" auto.create.topics.enable=false super.users=User:ANONYMOUS \
+              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+              transaction.abort.timed.out.transaction.cleanup.interval.ms=200
+            echo started
+            read -r || kill -9 $!
+            """;
+
+    private static int port;
+
+    private KafkaProcess() {}
+
+    /** Returns Kafka's port on the loopback address. */
+    static synchronized int port() throws IOException {
+        if (port == 0) {
+            String running = System.getProperty("kafka.address", "");
+            port = running.isEmpty() ? start() : Integer.parseInt(running.substring(running.indexOf(':') + 1));
+        }
+        return port;
+    }
+
+    private static int start() throws IOException {
+        Path directory = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "kafka");
+        Path errors = directory.resolve("launcher.log");
+        List<Integer> ports = unusedPorts();
+        try (FileChannel downloads = FileChannel.open(
+                Path.of("target", "kafka.lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            downloads.lock(); // Another test JVM may be downloading Kafka.
+            Process shell = new ProcessBuilder(
+                            "bash",
+                            "-c",
+                            SCRIPT,
+                            "kafka",
+                            directory.toString(),
+                            ports.get(0).toString(),
+                            ports.get(1).toString())
+                    .redirectError(errors.toFile())
+                    .start();
+            if (shell.getInputStream().read() < 0) {
+                throw new IOException("Kafka did not start: " + Files.readString(errors));
+            }
+        }
+        Side.poll("The probe of Kafka in " + directory, Duration.ofMinutes(3), () -> serves(ports.get(0)), up -> up);
+        return ports.get(0);
+    }
+
+    /** Kafka binds its ports after many seconds, so they are below the range from which other tests get theirs. */
+    private static List<Integer> unusedPorts() {
+        return ThreadLocalRandom.current()
+                .ints(1000, 12_000, 19_000)
+                .distinct()
+                .filter(KafkaProcess::isFree)
+                .limit(2)
+                .boxed()
+                .toList();
+    }
+
+    private static boolean isFree(int candidate) {
+        try (ServerSocket socket = new ServerSocket(candidate, 1, InetAddress.getLoopbackAddress())) {
+            return socket.isBound();
+        } catch (IOException inUse) {
+            return false;
+        }
+    }
+
+    private static boolean serves(int candidate) {
+        try (KafkaTestClient client = new KafkaTestClient(candidate)) {
+            return !client.call(new MetadataRequestData(), 12, MetadataResponseData.class)
+                    .brokers()
+                    .isEmpty();
+        } catch (IOException starting) {
+            return false;
+        }
+    }
+}

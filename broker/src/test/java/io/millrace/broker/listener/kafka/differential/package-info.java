@@ -1,0 +1,16 @@
+/**
+ * Sends the same requests to Millrace and to a real Kafka, and compares the normalized responses.
+ *
+ * <p>A test class extends {@code DifferentialTest}, and writes each scenario against a {@code Side}. Requests and
+ * responses are JSON. A request omits the fields that its version lacks, so one template serves all versions. Kafka
+ * applies metadata changes and transaction markers after it responds, so wait for them with {@code until}.
+ *
+ * <p>{@code src/test/resources/kafka-differences.txt} lists the accepted differences. System properties:
+ *
+ * <ul>
+ *   <li>{@code differential.seed} selects other random sequences;
+ *   <li>{@code differential.wait} is the longest wait for a condition, in seconds;
+ *   <li>{@code kafka.address} names a running Kafka on the loopback address, configured as in {@code KafkaProcess}.
+ * </ul>
+ */
+package io.millrace.broker.listener.kafka.differential;
