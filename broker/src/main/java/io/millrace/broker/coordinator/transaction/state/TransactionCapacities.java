@@ -41,6 +41,10 @@ final class TransactionCapacities {
                 .map(TimeIndex.Entry::id);
     }
 
+    boolean hasIdle(Owner owner) {
+        return idle.containsKey(owner);
+    }
+
     Optional<ApiError> checkGrowth(String id, Participants before, Participants after) {
         var full = new ApiError.TransactionLimitReached("participants per coordinator", PARTICIPANTS_MAX);
         return participants.check(table.lastUse(id).owner(), weight(after) - weight(before), full);

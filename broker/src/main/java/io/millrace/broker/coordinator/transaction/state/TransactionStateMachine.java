@@ -199,7 +199,12 @@ public final class TransactionStateMachine
         if (init.id().isEmpty()) {
             return rejected(new ApiError.InvalidRequest("transactional_id", "must not be empty"));
         } else if (full.isPresent() && evicted.isEmpty()) {
-            return rejected(full.get());
+            // Clients retry the first error, and an idle id can be evicted within a minute.
+            return rejected(
+                    capacities.hasIdle(caller)
+                            ? new ApiError.CoordinatorUnavailable(
+                                    "it has too many transactional ids, and all were used in the last minute")
+                            : full.get());
         } else if (init.spareProducerId() == TransactionCommand.NO_SPARE) {
             return new TransactionReply.ProducerIdNeeded();
         }

@@ -582,7 +582,7 @@ class TransactionStateMachineTest {
         assertRejected(
                 full.handle(new TransactionCommand.Init(ID, TIMEOUT, Optional.empty(), 1), 0)
                         .reply(),
-                ApiError.TransactionLimitReached.class);
+                ApiError.CoordinatorUnavailable.class);
         var first = (TransactionReply.Listed)
                 full.handle(new TransactionCommand.ListIds(""), 0).reply();
         var second = (TransactionReply.Listed)
@@ -626,5 +626,19 @@ class TransactionStateMachineTest {
         log.add(log.size() - 1, new TransactionRecord.Damaged(ID));
         failOver(0);
         assertThat(markers).containsExactly(marker(1, 1, true));
+    }
+
+    @Test
+    void oldestOfFiftyThousandIdleIdsIsEvicted() {
+        TransactionTable ids = new TransactionTable();
+        var full = new TransactionStateMachine(
+                ids, TransactionStateMachine.Limits.withIdExpiration(Integer.MAX_VALUE), 3, 0, 0);
+        for (int i = 0; i <= 50_000; i++) {
+            assertThat(full.handle(new TransactionCommand.Init("id" + i, TIMEOUT, Optional.empty(), i), 2L * i)
+                            .reply())
+                    .isInstanceOf(TransactionReply.Initialized.class);
+        }
+
+        assertThat(ids.all()).hasSize(50_000).doesNotContainKey("id0");
     }
 }
