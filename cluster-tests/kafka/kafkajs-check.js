@@ -22,6 +22,14 @@ const producer = kafka.producer({ idempotent: true, createPartitioner: Partition
 await producer.connect();
 const messages = values.map((value) => ({ key: value, value, headers: { trace: value } }));
 await producer.send({ topic, compression: CompressionTypes.GZIP, messages: messages.slice(0, 50) });
+
+// The producer keeps its sequence numbers, but the second topic of this name does not know it.
+const recreated = `${topic}-recreated`;
+for (let round = 0; round < 2; round++) {
+  assert.ok(await admin.createTopics({ topics: [{ topic: recreated, numPartitions: 1 }] }));
+  assert.equal((await producer.send({ topic: recreated, messages }))[0].baseOffset, "0");
+  await admin.deleteTopics({ topics: [recreated] });
+}
 await producer.disconnect();
 
 const transactional = kafka.producer({ transactionalId: topic, createPartitioner: Partitioners.DefaultPartitioner });

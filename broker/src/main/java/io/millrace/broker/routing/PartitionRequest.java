@@ -2,6 +2,7 @@ package io.millrace.broker.routing;
 
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.producer.OpenTransaction;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -43,10 +44,16 @@ public sealed interface PartitionRequest {
      * @param imported as in {@link PartitionCommand.Produce}
      */
     record Produce(
-            Payload batches, int recordCount, Payload hashes, long transactionNumber, boolean timed, boolean imported)
+            Payload batches,
+            int recordCount,
+            Payload hashes,
+            long transactionNumber,
+            boolean timed,
+            boolean imported,
+            SequencePolicy sequencePolicy)
             implements PartitionRequest {
         public Produce(Payload batches, int recordCount, Payload hashes, long transactionNumber) {
-            this(batches, recordCount, hashes, transactionNumber, false, false);
+            this(batches, recordCount, hashes, transactionNumber, false, false, SequencePolicy.STRICT);
         }
 
         public Produce(Payload batches, int recordCount, Payload hashes) {
@@ -60,12 +67,24 @@ public sealed interface PartitionRequest {
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
             return new PartitionCommand.Produce(
-                    requestId, batches, recordCount, hashes, transactionNumber, timed, imported, replyTo);
+                    requestId,
+                    batches,
+                    recordCount,
+                    hashes,
+                    transactionNumber,
+                    timed,
+                    imported,
+                    sequencePolicy,
+                    replyTo);
         }
 
         /** Returns a copy whose response has the leader's timings. */
         public Produce withTimings() {
-            return new Produce(batches, recordCount, hashes, transactionNumber, !imported, imported);
+            return new Produce(batches, recordCount, hashes, transactionNumber, !imported, imported, sequencePolicy);
+        }
+
+        public Produce with(SequencePolicy policy) {
+            return new Produce(batches, recordCount, hashes, transactionNumber, timed, imported, policy);
         }
 
         @Override

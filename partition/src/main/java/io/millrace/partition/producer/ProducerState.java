@@ -126,7 +126,12 @@ public final class ProducerState {
      * @param nextOffset the offset for the first record that is written
      */
     public WriteVerdict propose(
-            Optional<ProducerBatch> batch, int recordCount, List<ContentHash> hashes, long nextOffset, long nowMillis) {
+            Optional<ProducerBatch> batch,
+            int recordCount,
+            List<ContentHash> hashes,
+            long nextOffset,
+            long nowMillis,
+            SequencePolicy policy) {
         if (batch.isPresent()
                 && Idempotence.isInternal(batch.get().producerId())
                 && producers.checkSequence(batch.get()) != SequenceVerdict.Accepted.ACCEPTED) {
@@ -134,7 +139,8 @@ public final class ProducerState {
             // be truncated, so the response must wait for the commit instead.
             return new WriteVerdict.AlreadyWritten(-1, true, List.of());
         }
-        SequenceVerdict sequence = batch.map(rules::checkNonTransactional).orElse(SequenceVerdict.Accepted.ACCEPTED);
+        SequenceVerdict sequence = batch.map(sequenced -> rules.checkNonTransactional(sequenced, policy))
+                .orElse(SequenceVerdict.Accepted.ACCEPTED);
         if (sequence instanceof SequenceVerdict.Duplicate original) {
             return resolveRetry(original, recordCount, hashes);
         } else if (sequence != SequenceVerdict.Accepted.ACCEPTED) {
@@ -157,10 +163,10 @@ public final class ProducerState {
      * @param batch the batch header, if the batch has sequence numbers
      */
     public WriteVerdict proposeTransactional(
-            TransactionUpdate update, long transactionNumber, Optional<ProducerBatch> batch) {
+            TransactionUpdate update, long transactionNumber, Optional<ProducerBatch> batch, SequencePolicy policy) {
         return update instanceof TransactionUpdate.End end
                 ? rules.proposeMarker(end.marker(), end.lastOffset())
-                : rules.proposeWrite((TransactionUpdate.Write) update, transactionNumber, batch);
+                : rules.proposeWrite((TransactionUpdate.Write) update, transactionNumber, batch, policy);
     }
 
     private static List<DuplicateRecord> proposeNew(

@@ -27,16 +27,19 @@ final class TransactionRules {
      * Checks a batch of an idempotent producer that is not part of a transaction. No coordinator has verified its
      * producer id, so it must not change the epoch or the sequence of a transactional producer.
      */
-    SequenceVerdict checkNonTransactional(ProducerBatch batch) {
+    SequenceVerdict checkNonTransactional(ProducerBatch batch, SequencePolicy policy) {
         TransactionalProducer state = transactions.latestOf(batch.producerId());
         if (batch.epoch() < state.epoch()) {
             return new SequenceVerdict.Fenced(state.epoch());
         }
-        return state.isKnown() ? TRANSACTION_ENDED : producers.checkSequence(batch);
+        return state.isKnown()
+                ? TRANSACTION_ENDED
+                : policy.apply(producers.checkSequence(batch), producers, batch.producerId());
     }
 
-    WriteVerdict proposeWrite(TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch) {
-        SequenceVerdict verdict = checkWrite(write, number, batch);
+    WriteVerdict proposeWrite(
+            TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch, SequencePolicy policy) {
+        SequenceVerdict verdict = checkWrite(write, number, batch, policy);
         if (verdict instanceof SequenceVerdict.Duplicate original) {
             return new WriteVerdict.AlreadyWritten(original.baseOffset(), true, List.of());
         } else if (verdict != ACCEPTED) {
@@ -47,14 +50,16 @@ final class TransactionRules {
         return new WriteVerdict.Append(write.firstOffset(), List.of());
     }
 
-    private SequenceVerdict checkWrite(TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch) {
+    private SequenceVerdict checkWrite(
+            TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch, SequencePolicy policy) {
         TransactionalProducer state = transactions.latestOf(write.producerId());
         if (write.epoch() < state.epoch()) {
             return new SequenceVerdict.Fenced(state.epoch());
         } else if (number <= state.endedNumber() || (state.isOpen() && write.epoch() > state.epoch())) {
             return TRANSACTION_ENDED;
         }
-        SequenceVerdict verdict = batch.map(this::checkSequence).orElse(ACCEPTED);
+        SequenceVerdict verdict =
+                policy.apply(batch.map(this::checkSequence).orElse(ACCEPTED), producers, write.producerId());
         // Kafka's client may reuse a sequence number after an abort. Acknowledging that batch as a duplicate would lose
         // it, so only a batch that is known to be in the open transaction counts as one.
         if (verdict instanceof SequenceVerdict.DuplicateTooOld

@@ -119,7 +119,8 @@ class ContentDeduplicationSimulationTest {
                             records.size(),
                             deduplicates ? records : List.of(),
                             proposedOffset,
-                            term);
+                            term,
+                            SequencePolicy.STRICT);
             if (verdict instanceof Append append) {
                 if (deduplicates) {
                     propose(client, records, batch, append);

@@ -65,7 +65,13 @@ class IdempotenceSimulationTest {
             ProducerBatch batch = client.batch(recordCounts[client.id]);
             WriteVerdict verdict = leader.loader
                     .loadedState()
-                    .propose(Optional.of(batch), batch.recordCount(), List.of(), proposedOffset, 0);
+                    .propose(
+                            Optional.of(batch),
+                            batch.recordCount(),
+                            List.of(),
+                            proposedOffset,
+                            0,
+                            SequencePolicy.STRICT);
             if (verdict instanceof Append) {
                 propose(new Sent(batch));
                 return;

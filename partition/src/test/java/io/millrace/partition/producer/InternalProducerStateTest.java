@@ -17,7 +17,12 @@ class InternalProducerStateTest {
 
     private WriteVerdict propose(int epoch, int records) {
         return state.propose(
-                Optional.of(new ProducerBatch(INTERNAL, (short) epoch, 0, records)), records, List.of(), 0, 0);
+                Optional.of(new ProducerBatch(INTERNAL, (short) epoch, 0, records)),
+                records,
+                List.of(),
+                0,
+                0,
+                SequencePolicy.STRICT);
     }
 
     @ParameterizedTest

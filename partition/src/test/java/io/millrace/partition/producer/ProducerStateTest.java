@@ -36,7 +36,7 @@ class ProducerStateTest {
     }
 
     private WriteVerdict propose(Optional<ProducerBatch> batch, String letters) {
-        return state.propose(batch, letters.length(), contents(letters), end, now);
+        return state.propose(batch, letters.length(), contents(letters), end, now, SequencePolicy.STRICT);
     }
 
     /** Appends a digest and its records, as a leader would. */
@@ -60,9 +60,9 @@ class ProducerStateTest {
         append(batch(0, 2), "b", 1);
         append(batch(2, 1), "c", 0);
         ProducerState without = ProducerState.fromBytes(state.toBytes(), Optional.empty());
-        assertThat(without.propose(batch(0, 2), 2, List.of(), end, now))
+        assertThat(without.propose(batch(0, 2), 2, List.of(), end, now, SequencePolicy.STRICT))
                 .isEqualTo(new Rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD));
-        assertThat(without.propose(batch(2, 1), 1, List.of(), end, now))
+        assertThat(without.propose(batch(2, 1), 1, List.of(), end, now, SequencePolicy.STRICT))
                 .isEqualTo(new AlreadyWritten(2, true, List.of()));
     }
 
@@ -80,7 +80,7 @@ class ProducerStateTest {
         append(Optional.empty(), "ab", 1);
         assertThat(propose(Optional.empty(), "bca")).isEqualTo(new Append(2, List.of(at(0, 1), at(2, 0))));
         // Proposed records are detected too.
-        assertThat(state.propose(Optional.empty(), 1, contents("c"), 3, now))
+        assertThat(state.propose(Optional.empty(), 1, contents("c"), 3, now, SequencePolicy.STRICT))
                 .isEqualTo(new AlreadyWritten(-1, false, List.of(at(0, 2))));
         state.abandonProposed();
         assertThat(propose(Optional.empty(), "c")).isEqualTo(new Append(2, List.of()));
@@ -139,8 +139,10 @@ class ProducerStateTest {
         ProducerState few = new ProducerState(Optional.of(new DedupBounds(1_000, 2)));
         few.onAppended(new LogUpdate.DigestUpdate(1, 1, new Digest(0, 0, contents("abc"), List.of())));
         few.onAppended(records(2, 0, 3));
-        assertThat(few.propose(Optional.empty(), 1, contents("b"), 3, 0)).isInstanceOf(AlreadyWritten.class);
-        assertThat(few.propose(Optional.empty(), 1, contents("a"), 3, 0)).isEqualTo(new Append(3, List.of()));
+        assertThat(few.propose(Optional.empty(), 1, contents("b"), 3, 0, SequencePolicy.STRICT))
+                .isInstanceOf(AlreadyWritten.class);
+        assertThat(few.propose(Optional.empty(), 1, contents("a"), 3, 0, SequencePolicy.STRICT))
+                .isEqualTo(new Append(3, List.of()));
     }
 
     @Example
@@ -154,7 +156,7 @@ class ProducerStateTest {
         ProducerState next = ProducerState.fromBytes(state.committedCopy().toBytes(), LARGE);
         next.onAppended(new LogUpdate.DigestUpdate(3, 1, new Digest(now, 0, contents("b"), List.of())));
         next.onAppended(records(4, 0, 1));
-        assertThat(next.propose(Optional.empty(), 2, contents("ab"), 1, now))
+        assertThat(next.propose(Optional.empty(), 2, contents("ab"), 1, now, SequencePolicy.STRICT))
                 .isEqualTo(new Append(1, List.of(at(1, 0))));
     }
 
@@ -166,7 +168,7 @@ class ProducerStateTest {
 
         ProducerState restored = ProducerState.fromBytes(state.committedCopy().toBytes(), LARGE);
         restored.onAppended(records(++index, 1, 1));
-        assertThat(restored.propose(Optional.empty(), 2, contents("ab"), 2, now))
+        assertThat(restored.propose(Optional.empty(), 2, contents("ab"), 2, now, SequencePolicy.STRICT))
                 .isEqualTo(new AlreadyWritten(-1, false, List.of(at(0, 0), at(1, 1))));
     }
 
@@ -181,7 +183,7 @@ class ProducerStateTest {
 
         ProducerState restored = ProducerState.fromBytes(state.toBytes(), LARGE);
         restored.onAppended(records(++index, end++, 1));
-        assertThat(restored.propose(Optional.empty(), 2, contents("ab"), end, now))
+        assertThat(restored.propose(Optional.empty(), 2, contents("ab"), end, now, SequencePolicy.STRICT))
                 .isEqualTo(new AlreadyWritten(-1, false, List.of(at(0, 0), at(1, 3))));
     }
 
@@ -245,7 +247,8 @@ class ProducerStateTest {
         for (ProducerState each : List.of(off, between)) {
             each.onAppended(new LogUpdate.Records(
                     2, 1, 0, 1, List.of(new Digest.SequencedBatch(new ProducerBatch(7, (short) 0, 0, 1), 0, 0))));
-            assertThat(each.propose(batch(3, 1), 1, List.of(), 1, now)).isEqualTo(new Append(1, List.of()));
+            assertThat(each.propose(batch(3, 1), 1, List.of(), 1, now, SequencePolicy.STRICT))
+                    .isEqualTo(new Append(1, List.of()));
         }
     }
 
@@ -257,7 +260,7 @@ class ProducerStateTest {
         for (DedupBounds other : List.of(wider, new DedupBounds(999, 1))) {
             ProducerState changed = ProducerState.fromBytesIfComplete(state.toBytes(), Optional.of(other))
                     .orElseThrow();
-            assertThat(changed.propose(Optional.empty(), 1, contents("a"), 1, now))
+            assertThat(changed.propose(Optional.empty(), 1, contents("a"), 1, now, SequencePolicy.STRICT))
                     .isEqualTo(new AlreadyWritten(-1, false, List.of(new DuplicateRecord(0, 0))));
         }
         assertThat(ProducerState.fromBytesIfComplete(state.toBytes(), Optional.empty()))
@@ -343,7 +346,8 @@ class ProducerStateTest {
                     WriteVerdict expected = duplicates.size() == count
                             ? new AlreadyWritten(-1, false, duplicates)
                             : new Append(log.size(), duplicates);
-                    assertThat(actual.propose(Optional.empty(), count, hashes, log.size(), millis))
+                    assertThat(actual.propose(
+                                    Optional.empty(), count, hashes, log.size(), millis, SequencePolicy.STRICT))
                             .as("seed %d, step %d: %s after %s", seed, step, hashes, log)
                             .isEqualTo(expected);
                     if (duplicates.size() < count && random.nextInt(8) > 0) {

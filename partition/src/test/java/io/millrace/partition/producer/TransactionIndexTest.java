@@ -84,7 +84,7 @@ class TransactionIndexTest {
         TransactionUpdate update = isMarker
                 ? new End(new TransactionMarker(producer, EPOCH, number, random.nextBoolean()), log.size())
                 : new Write(producer, EPOCH, log.size(), log.size());
-        WriteVerdict verdict = state.proposeTransactional(update, number, Optional.empty());
+        WriteVerdict verdict = state.proposeTransactional(update, number, Optional.empty(), SequencePolicy.STRICT);
         if (number > ended) {
             assertThat(verdict).isEqualTo(new WriteVerdict.Append(log.size(), List.of()));
             log.add(update);
@@ -145,7 +145,8 @@ class TransactionIndexTest {
     void epochChangesOnlyBetweenTransactions() {
         write(7, 0, 1, 0);
         assertThat(write(7, 1, 2, 0)).isEqualTo(ENDED);
-        assertThat(state.propose(Optional.of(new ProducerBatch(7, EPOCH, 1, 1)), 1, List.of(), offset, 0))
+        assertThat(state.propose(
+                        Optional.of(new ProducerBatch(7, EPOCH, 1, 1)), 1, List.of(), offset, 0, SequencePolicy.STRICT))
                 .isEqualTo(ENDED);
         end(new TransactionMarker(7, (short) 1, 1, true));
         assertThat(state.describeProducers()).containsExactly(new ProducerDescription(7, (short) 1, -1, -1, -1));
@@ -164,7 +165,8 @@ class TransactionIndexTest {
         assertThat(write(7, 0, 1, 0)).isInstanceOf(WriteVerdict.Append.class);
         assertThat(write(7, 0, 1, 0)).isEqualTo(new WriteVerdict.AlreadyWritten(1, true, List.of()));
         end(new TransactionMarker(7, EPOCH, 1, true));
-        assertThat(state.propose(Optional.of(forged), 1, List.of(), offset, 0)).isEqualTo(ENDED);
+        assertThat(state.propose(Optional.of(forged), 1, List.of(), offset, 0, SequencePolicy.STRICT))
+                .isEqualTo(ENDED);
         assertThat(write(7, 0, 2, 1)).isInstanceOf(WriteVerdict.Append.class);
     }
 
@@ -243,7 +245,7 @@ class TransactionIndexTest {
 
     /** Proposes an update, and commits it if it is accepted. */
     private WriteVerdict submit(TransactionUpdate update, long number, Optional<ProducerBatch> batch) {
-        WriteVerdict verdict = state.proposeTransactional(update, number, batch);
+        WriteVerdict verdict = state.proposeTransactional(update, number, batch, SequencePolicy.STRICT);
         if (verdict instanceof WriteVerdict.Append) {
             state.onAppended(entry(
                     ++index,

@@ -2,6 +2,7 @@ package io.millrace.partition.sim;
 
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.raft.log.CompactedLog;
 import io.millrace.partition.raft.log.SegmentedLog;
@@ -153,8 +154,13 @@ final class CompactionChecks {
         for (RecordBatch batch : latest.values()) {
             ProducerBatch retry = new ProducerBatch(
                     batch.producerId(), batch.producerEpoch(), batch.baseSequence(), batch.recordCount());
-            WriteVerdict verdict =
-                    producers.propose(Optional.of(retry), batch.recordCount(), List.of(), snapshot.nextOffset(), 0);
+            WriteVerdict verdict = producers.propose(
+                    Optional.of(retry),
+                    batch.recordCount(),
+                    List.of(),
+                    snapshot.nextOffset(),
+                    0,
+                    SequencePolicy.STRICT);
             world.checks.check(
                     verdict.equals(new WriteVerdict.AlreadyWritten(batch.baseOffset(), true, List.of())),
                     Property.SNAPSHOT_INTEGRITY,

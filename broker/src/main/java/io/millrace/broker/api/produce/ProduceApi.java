@@ -24,6 +24,7 @@ import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.security.quota.RateQuota;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.protobuf.ByteStrings;
@@ -117,7 +118,7 @@ public final class ProduceApi {
                 timeouts.timeoutMillis(context.caller()),
                 context,
                 reservation,
-                false,
+                SequencePolicy.STRICT,
                 transactionOf(request)));
     }
 
@@ -135,7 +136,7 @@ public final class ProduceApi {
                             timeouts.timeoutMillisOf(request.getTimeoutMillis()),
                             context,
                             reservation,
-                            false,
+                            SequencePolicy.STRICT,
                             transactionOf(request.getRequest()))
                     .handle((response, thrown) -> thrown == null
                             ? streamResponse(id).setResponse(response).build()
@@ -173,11 +174,20 @@ public final class ProduceApi {
                 .setRecordBatches(ByteStrings.wrap(batches))
                 .build();
         ResponseMemoryPool.Reservation reservation = context.newReservation();
+
+        boolean startsAtZero =
+                transaction.filter(TransactionalWrite::addPartition).isPresent();
         return context.sequenceGaps()
                 .track(
                         new SequenceGaps.Key(topic, partition),
                         batches,
-                        () -> produce(request, timeouts.timeoutMillis(caller), context, reservation, true, transaction))
+                        policy -> produce(
+                                request,
+                                timeouts.timeoutMillis(caller),
+                                context,
+                                reservation,
+                                startsAtZero ? SequencePolicy.KAFKA_FROM_ZERO : policy,
+                                transaction))
                 .whenComplete((response, thrown) -> reservation.release())
                 .thenApply(response -> {
                     RecordBatch first = RecordBatch.at(batches, 0); // the validator has set the time in place
@@ -203,26 +213,26 @@ public final class ProduceApi {
     /**
      * Writes a request now, or when the caller's quota allows it.
      *
-     * @param asLeader whether the request is from {@link #produceAsLeader}
+     * @param policy STRICT unless the request is from {@link #produceAsLeader}
      */
     private CompletionStage<ProduceResponse> produce(
             ProduceRequest request,
             long timeoutMillis,
             WriteContext context,
             ResponseMemoryPool.Reservation reservation,
-            boolean asLeader,
+            SequencePolicy policy,
             Optional<TransactionalWrite> transaction) {
         authorize(request, transaction, context.caller());
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         Throttle throttle = quota.of(context.caller().principal());
         if (throttle == null) {
-            return write(request, deadlineMillis, context, reservation, asLeader, transaction);
+            return write(request, deadlineMillis, context, reservation, policy, transaction);
         }
         return ThrottledWrite.start(throttle, request, timeoutMillis, context, delayed -> {
             if (delayed) { // the caller may have lost access in the meantime
                 authorize(request, transaction, context.caller());
             }
-            return write(request, deadlineMillis, context, reservation, asLeader, transaction);
+            return write(request, deadlineMillis, context, reservation, policy, transaction);
         });
     }
 
@@ -252,8 +262,9 @@ public final class ProduceApi {
             long deadlineMillis,
             WriteContext context,
             ResponseMemoryPool.Reservation reservation,
-            boolean asLeader,
+            SequencePolicy policy,
             Optional<TransactionalWrite> transaction) {
+        boolean asLeader = policy != SequencePolicy.STRICT;
         if (asLeader) {
             context.checkDecompressed();
         }
@@ -274,14 +285,14 @@ public final class ProduceApi {
             ProducerIdentity producer = accepted.producer().orElseThrow();
             response = context.sendInTransaction(
                     target,
-                    produce,
+                    produce.with(policy),
                     deadlineMillis,
                     requiredLeader,
                     transaction.get(),
                     producer,
                     () -> transactionNumber(transaction.get(), producer, target, deadlineMillis));
         } else {
-            response = context.send(target, produce, deadlineMillis, requiredLeader);
+            response = context.send(target, produce.with(policy), deadlineMillis, requiredLeader);
         }
         return response.thenApply(reply -> {
             if (produce.imported() && ((PartitionReply.Produced) reply).baseOffset() == NOTHING_WRITTEN) {

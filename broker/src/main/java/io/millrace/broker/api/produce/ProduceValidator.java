@@ -9,6 +9,7 @@ import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.produce.ContentHashes;
 import io.millrace.protocol.Bytes;
@@ -309,7 +310,8 @@ public final class ProduceValidator {
             return new ValidatedProduce(
                     settings,
                     target,
-                    new PartitionRequest.Produce(payload, batch.recordCount(), Payload.EMPTY, 0, false, true),
+                    new PartitionRequest.Produce(
+                            payload, batch.recordCount(), Payload.EMPTY, 0, false, true, SequencePolicy.STRICT),
                     new ValidationResults(),
                     false,
                     Optional.empty());

@@ -3,27 +3,33 @@ package io.millrace.broker.api.produce;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.replica.produce.ProducerBatches;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.RecordBatch;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The idempotent batches of one connection that failed temporarily, and that their producer will send again.
+ * The idempotent batches of one connection that failed, and that their producer may send again.
  *
  * <p>The batches that are pipelined behind such a batch are out of sequence. A Kafka client takes a sequence error as a
  * sign of lost state: it starts a new epoch and renumbers its batches, and may then write one of them
  * twice. These batches therefore get the error of their predecessor instead, and the client just sends them again.
  *
  * <p>A failure covers a limited number of later batches. If the producer has given up on the failed batch, it needs the
- * sequence error to continue. Thread-safe.
+ * sequence error to continue.
+ *
+ * <p>A partition cannot detect a gap in the sequence of a producer that it does not know. It may therefore accept that
+ * producer only with a batch that follows neither a failed batch nor one in flight. Thread-safe.
  */
 final class SequenceGaps {
     /** A Kafka producer has at most five batches of a partition in flight, including the one that failed. */
@@ -52,12 +58,15 @@ final class SequenceGaps {
     /** The first failed batch of each partition, oldest first. */
     private final Map<Key, Gap> gaps = new LinkedHashMap<>();
 
+    /** The number of batches without an outcome. The limits on requests bound its size. */
+    private final Map<Key, Integer> inFlight = new HashMap<>();
+
     /** Runs a write. Returns its outcome, which is a failed stage if the write throws. */
-    <T> CompletionStage<T> track(Key key, Bytes batches, Supplier<CompletionStage<T>> write) {
+    <T> CompletionStage<T> track(Key key, Bytes batches, Function<SequencePolicy, CompletionStage<T>> write) {
         ProducerBatch batch = producerBatch(batches);
         CompletionStage<T> outcome;
         try {
-            outcome = write.get();
+            outcome = write.apply(batch == null ? SequencePolicy.KAFKA : onStarted(key, batch));
         } catch (RuntimeException e) {
             outcome = CompletableFuture.failedFuture(e);
         }
@@ -69,10 +78,29 @@ final class SequenceGaps {
                         onWritten(key, batch);
                     }
                 })
-                .exceptionallyCompose(thrown -> CompletableFuture.failedFuture(
-                        ApiException.unwrap(thrown) instanceof ApiException failure
-                                ? onFailed(key, batch, failure.error()).asException()
-                                : thrown));
+                .exceptionallyCompose(thrown -> {
+                    if (ApiException.unwrap(thrown) instanceof ApiException failure) {
+                        return CompletableFuture.failedFuture(
+                                onFailed(key, batch, failure.error()).asException());
+                    }
+                    onFailed(
+                            key,
+                            batch,
+                            new ApiError.OutcomeUnknown(
+                                    key.topic(), OptionalInt.of(key.partition()), "an earlier batch was interrupted"));
+                    return CompletableFuture.failedFuture(thrown);
+                })
+                .whenComplete((result, thrown) -> onFinished(key));
+    }
+
+    private synchronized SequencePolicy onStarted(Key key, ProducerBatch batch) {
+        Gap gap = gaps.get(key);
+        boolean alone = inFlight.merge(key, 1, Integer::sum) == 1;
+        return alone && (gap == null || !gap.precedes(batch)) ? SequencePolicy.KAFKA_RESUME : SequencePolicy.KAFKA;
+    }
+
+    private synchronized void onFinished(Key key) {
+        inFlight.computeIfPresent(key, (same, count) -> count == 1 ? null : count - 1);
     }
 
     private synchronized void onWritten(Key key, ProducerBatch batch) {
@@ -88,13 +116,13 @@ final class SequenceGaps {
                     error instanceof ApiError.OutOfOrderSequence || error instanceof ApiError.UnknownProducer;
             if (outOfSequence && gap.successors() < SUCCESSORS_MAX) {
                 gaps.put(key, new Gap(gap.failed(), gap.error(), gap.successors() + 1));
-                return gap.error();
+                return isTemporary(gap.error()) ? gap.error() : error;
             } else if (!outOfSequence) {
                 return error;
             }
         }
         gaps.remove(key);
-        if (isTemporary(error) && key.topic().length() <= TopicName.LENGTH_MAX) {
+        if (key.topic().length() <= TopicName.LENGTH_MAX) {
             gaps.put(key, new Gap(batch, error, 0));
             if (gaps.size() > PARTITIONS_MAX) {
                 gaps.remove(gaps.keySet().iterator().next());

@@ -132,7 +132,8 @@ public final class WriteContext {
                         throw new CancellationException("the call has ended");
                     }
                     PartitionRequest.Produce numbered = new PartitionRequest.Produce(
-                            produce.batches(), produce.recordCount(), Payload.EMPTY, number);
+                                    produce.batches(), produce.recordCount(), Payload.EMPTY, number)
+                            .with(produce.sequencePolicy());
                     return dispatch(target, numbered, deadlineMillis, requiredLeader);
                 })
                 .whenComplete((reply, thrown) -> {

@@ -13,16 +13,18 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /** The ApiVersions API, and the responses to versions that Kafka's message classes cannot parse. */
 final class VersionNegotiation {
     private static final short API_VERSIONS_MAX = 4;
 
-    /** Java clients use the transaction protocol of KIP-890 only if this feature is finalized at level 2. */
-    private static final String TRANSACTION_FEATURE = "transaction.version";
-
-    private static final short TRANSACTION_LEVEL = 2;
+    /** The finalized features. Java clients use the transaction protocol of KIP-890 only at level 2. */
+    private static final SortedMap<String, Short> FEATURES = new TreeMap<>(
+            Map.of("transaction.version", (short) 2, "group.version", (short) 1, "share.version", (short) 1));
 
     private VersionNegotiation() {}
 
@@ -40,16 +42,18 @@ final class VersionNegotiation {
     /** Returns a response with the features (KIP-584), which never change. Versions 0 to 2 omit them. */
     private static ApiVersionsResponseData features() {
         ApiVersionsResponseData response = new ApiVersionsResponseData().setFinalizedFeaturesEpoch(0);
-        response.supportedFeatures()
-                .add(new SupportedFeatureKey()
-                        .setName(TRANSACTION_FEATURE)
-                        .setMinVersion(TRANSACTION_LEVEL)
-                        .setMaxVersion(TRANSACTION_LEVEL));
-        response.finalizedFeatures()
-                .add(new FinalizedFeatureKey()
-                        .setName(TRANSACTION_FEATURE)
-                        .setMinVersionLevel(TRANSACTION_LEVEL)
-                        .setMaxVersionLevel(TRANSACTION_LEVEL));
+        FEATURES.forEach((name, level) -> {
+            response.supportedFeatures()
+                    .add(new SupportedFeatureKey()
+                            .setName(name)
+                            .setMinVersion(level)
+                            .setMaxVersion(level));
+            response.finalizedFeatures()
+                    .add(new FinalizedFeatureKey()
+                            .setName(name)
+                            .setMinVersionLevel(level)
+                            .setMaxVersionLevel(level));
+        });
         return response;
     }
 

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -16,12 +18,14 @@ class SequenceGapsTest {
     private static final ApiError OUT_OF_ORDER = new ApiError.OutOfOrderSequence("orders", 0, 7, 1, 0);
 
     private final SequenceGaps gaps = new SequenceGaps();
+    private final List<SequencePolicy> policies = new ArrayList<>();
 
     /** Returns the error that is reported for a batch with this outcome, which is null for a success. */
     private Optional<ApiError> reported(int partition, int epoch, int sequence, @Nullable ApiError outcome) {
         RecordBatchBuilder batch = new RecordBatchBuilder(1_000).producer(7, (short) epoch, sequence);
         assertThat(batch.tryAppend(0, null, null, List.of())).isTrue();
-        return gaps.track(new SequenceGaps.Key("orders", partition), batch.build(), () -> {
+        return gaps.track(new SequenceGaps.Key("orders", partition), batch.build(), policy -> {
+                    policies.add(policy);
                     if (outcome != null) {
                         throw outcome.asException();
                     }
@@ -67,5 +71,31 @@ class SequenceGapsTest {
     void permanentFailureIsNotRepeated() {
         reported(0, 0, 5, new ApiError.MessageTooLarge("record 0", 2, 1));
         assertThat(reported(0, 0, 6, OUT_OF_ORDER)).hasValue(OUT_OF_ORDER);
+    }
+
+    @Test
+    void unknownProducerResumesOnlyAfterGivingUpOnAFailedBatch() {
+        reported(0, 0, 5, new ApiError.MessageTooLarge("record 0", 2, 1));
+        for (int attempt = 0; attempt <= SequenceGaps.SUCCESSORS_MAX; attempt++) {
+            reported(0, 0, 6, new ApiError.UnknownProducer("orders", 0, 7));
+        }
+        reported(0, 0, 6, null);
+
+        assertThat(policies).startsWith(SequencePolicy.KAFKA_RESUME).endsWith(SequencePolicy.KAFKA_RESUME);
+        assertThat(policies.subList(1, policies.size() - 1)).containsOnly(SequencePolicy.KAFKA);
+    }
+
+    @Test
+    void unknownProducerDoesNotResumeBehindABatchInFlight() {
+        RecordBatchBuilder batch = new RecordBatchBuilder(1_000).producer(7, (short) 0, 0);
+        assertThat(batch.tryAppend(0, null, null, List.of())).isTrue();
+        CompletableFuture<String> first = new CompletableFuture<>();
+        var unused = gaps.track(new SequenceGaps.Key("orders", 0), batch.build(), policy -> first);
+
+        reported(0, 0, 1, OVERLOADED);
+        first.cancel(false);
+        reported(0, 0, 1, OVERLOADED);
+
+        assertThat(policies).containsOnly(SequencePolicy.KAFKA);
     }
 }

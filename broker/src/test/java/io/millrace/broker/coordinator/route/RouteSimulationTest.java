@@ -23,6 +23,7 @@ import io.millrace.broker.coordinator.transfer.model.WriteId;
 import io.millrace.broker.security.RunAs;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
@@ -261,7 +262,8 @@ class RouteSimulationTest {
                                     records.size(),
                                     List.of(),
                                     target.records().size(),
-                                    0)
+                                    0,
+                                    SequencePolicy.STRICT)
                     instanceof WriteVerdict.Append) {
                 target.records().addAll(records);
             }

@@ -1,6 +1,7 @@
 package io.millrace.partition.replica.api;
 
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.produce.ContentHashes;
@@ -29,6 +30,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
      * @param timed whether the reply should have {@link WriteTimings}
      * @param imported whether this is one batch that keeps its offsets. If the log does not end at its base offset, or
      *     the leader deduplicates, it is not written, and the reply has the base offset -1.
+     * @param sequencePolicy not serialized, because the writes of Kafka clients are never forwarded
      */
     record Produce(
             long requestId,
@@ -38,6 +40,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             long transactionNumber,
             boolean timed,
             boolean imported,
+            SequencePolicy sequencePolicy,
             ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
         public Produce(
@@ -47,7 +50,16 @@ public sealed interface PartitionCommand extends ReplicaMessage {
                 Payload hashes,
                 long transactionNumber,
                 ActorRef<PartitionReply> replyTo) {
-            this(requestId, batches, recordCount, hashes, transactionNumber, false, false, replyTo);
+            this(
+                    requestId,
+                    batches,
+                    recordCount,
+                    hashes,
+                    transactionNumber,
+                    false,
+                    false,
+                    SequencePolicy.STRICT,
+                    replyTo);
         }
 
         public Produce(

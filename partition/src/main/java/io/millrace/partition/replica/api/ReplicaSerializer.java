@@ -6,6 +6,7 @@ import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.javadsl.Adapter;
 import akka.serialization.ByteBufferSerializer;
 import akka.serialization.SerializerWithStringManifest;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -301,7 +302,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                 boolean timed = manifest.equals(PRODUCE_TIMED);
                 boolean imported = manifest.equals(PRODUCE_IMPORTED);
                 long number = timed || imported || manifest.equals(PRODUCE_IN_TRANSACTION) ? from.getLong() : 0;
-                return new PartitionCommand.Produce(id, batches, records, hashes, number, timed, imported, replyTo);
+                return new PartitionCommand.Produce(
+                        id, batches, records, hashes, number, timed, imported, SequencePolicy.STRICT, replyTo);
             }
             case DESCRIBE_PRODUCERS -> {
                 return new PartitionCommand.DescribeProducers(id, getRef(from));

@@ -7,6 +7,7 @@ import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.TransactionUpdate;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
@@ -61,7 +62,7 @@ public final class WriteAdmission {
         this.wallClockMillis = wallClockMillis;
     }
 
-    WriteVerdict decide(Produce request, long nextOffset) {
+    WriteVerdict decide(Produce request, long nextOffset, SequencePolicy policy) {
         Optional<ProducerBatch> batch = ProducerBatches.of(request.batches());
         RecordBatch first = ProducerBatches.first(request.batches());
         if (request.imported()) {
@@ -80,10 +81,10 @@ public final class WriteAdmission {
         if (ProducerBatches.isInTransaction(first)) {
             contents = Collections.nCopies(request.recordCount(), ContentHash.NONE);
             TransactionUpdate update = ProducerBatches.updateOf(first, nextOffset, request.recordCount());
-            verdict = producerState.get().proposeTransactional(update, request.transactionNumber(), batch);
+            verdict = producerState.get().proposeTransactional(update, request.transactionNumber(), batch, policy);
         } else {
             contents = byContent ? hashesOf(request) : List.of();
-            verdict = producerState.get().propose(batch, request.recordCount(), contents, nextOffset, millis);
+            verdict = producerState.get().propose(batch, request.recordCount(), contents, nextOffset, millis, policy);
         }
         if (byContent && verdict instanceof WriteVerdict.Append append) {
             digestStarted = true;

@@ -5,6 +5,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.raft.log.RecentFsyncs;
@@ -87,6 +88,7 @@ public final class WriteHandler {
     private final LoadMeter load;
     private final ProposalBatcher proposals;
     private final AdmissionSequencer sequencer = new AdmissionSequencer();
+    private final ResumeGuard resumeGuard = new ResumeGuard();
 
     private long nextOffset;
     /** The number of in-sync voters, including this one. Valid only on the leader. */
@@ -240,7 +242,14 @@ public final class WriteHandler {
     private final class AdmissionSequencer implements ProposalBatcher.Sequencer {
         @Override
         public WriteVerdict decide(Produce request, long nextOffset) {
-            return admission.decide(request, nextOffset);
+            boolean mayResume = request.sequencePolicy() == SequencePolicy.KAFKA_RESUME;
+            WriteVerdict verdict =
+                    admission.decide(request, nextOffset, mayResume ? SequencePolicy.KAFKA : request.sequencePolicy());
+            boolean resumes = mayResume
+                    && verdict instanceof WriteVerdict.Rejected rejected
+                    && rejected.reason() instanceof SequenceVerdict.UnknownProducer
+                    && resumeGuard.admits(ProducerBatches.of(request.batches()).orElseThrow(), System.nanoTime());
+            return resumes ? admission.decide(request, nextOffset, SequencePolicy.KAFKA_RESUME) : verdict;
         }
 
         @Override
@@ -260,6 +269,7 @@ public final class WriteHandler {
     /** @param nextOffset the offset for the new leader's first record */
     public void onLeaderReady(long nextOffset) {
         this.nextOffset = nextOffset;
+        resumeGuard.onLeaderReady(replica.term(), System.nanoTime());
     }
 
     /** Fails all requests after a change of role or term. The outcome of appended proposals is unknown. */

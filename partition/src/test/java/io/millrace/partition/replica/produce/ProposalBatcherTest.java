@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.raft.model.Payload;
@@ -42,7 +43,12 @@ class ProposalBatcherTest {
         @Override
         public WriteVerdict decide(Produce request, long nextOffset) {
             return producerState.propose(
-                    ProducerBatches.of(request.batches()), request.recordCount(), List.of(), nextOffset, 0);
+                    ProducerBatches.of(request.batches()),
+                    request.recordCount(),
+                    List.of(),
+                    nextOffset,
+                    0,
+                    SequencePolicy.STRICT);
         }
 
         @Override

@@ -74,10 +74,13 @@ final class ProduceHandler {
                         .setIndex(partition.index())
                         .setBaseOffset(NO_OFFSET);
                 results.partitionResponses().add(result);
+                boolean transactional = isTransactional(partition.records());
                 if (data.acks() < -1 || data.acks() > 1) {
                     result.setErrorCode(Errors.INVALID_REQUIRED_ACKS.code());
                 } else if (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
                     result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
+                } else if (transactional && transaction.isEmpty()) {
+                    result.setErrorCode(Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code());
                 } else {
                     writes.add(api.produceAsLeader(
                                     name,
@@ -85,7 +88,7 @@ final class ProduceHandler {
                                     batches(partition.records()),
                                     caller,
                                     request.writes(),
-                                    transaction)
+                                    transaction.filter(named -> transactional))
                             .thenAccept(written -> {
                                 result.setBaseOffset(baseOffset(written.response()))
                                         .setLogAppendTimeMs(written.logAppendTimeMillis());
@@ -159,11 +162,7 @@ final class ProduceHandler {
         if (cause instanceof ApiError.InvalidRecord invalid && code != Errors.MESSAGE_TOO_LARGE) {
             addRecordErrors(result, invalid, request);
         }
-        if (code == Errors.UNKNOWN_PRODUCER_ID) {
-            // Any lower bound will do. With -1, the Java client resends the batch for ever instead of starting an
-            // epoch.
-            result.setLogStartOffset(0);
-        }
+
         if (code != Errors.NOT_LEADER_OR_FOLLOWER) {
             return CompletableFuture.completedFuture(null);
         }
@@ -198,6 +197,8 @@ final class ProduceHandler {
         } else if (error instanceof ApiError.CoordinatorUnavailable
                 || error instanceof ApiError.ConcurrentTransactions) {
             return Errors.NOT_ENOUGH_REPLICAS; // as in Kafka, because not all clients retry the coordinator's codes
+        } else if (error instanceof ApiError.UnknownProducer) {
+            return Errors.NOT_ENOUGH_REPLICAS; // The batch may have overtaken another one. All clients retry this code.
         } else if (error instanceof ApiError.CorruptBatch corrupt) {
             // Clients retry CORRUPT_MESSAGE, which can only help if the bytes were damaged in transit.
             return corrupt.problem().startsWith(CorruptRecordBatchException.Reason.BAD_CRC.name())
@@ -241,5 +242,15 @@ final class ProduceHandler {
 
     private static Stream<PartitionProduceResponse> partitions(ProduceResponseData response) {
         return response.responses().stream().flatMap(topic -> topic.partitionResponses().stream());
+    }
+
+    /** Reads the first batch's header. The validator reports any corruption. */
+    private static boolean isTransactional(@Nullable BaseRecords records) {
+        try {
+            var first = records == null ? null : ((MemoryRecords) records).firstBatch();
+            return first != null && first.isTransactional();
+        } catch (RuntimeException corrupt) {
+            return false;
+        }
     }
 }

@@ -46,6 +46,9 @@ final class TransactionAdminHandlers {
             TransactionState.TRANSACTION_STATE_PREPARE_COMMIT,
             TransactionState.TRANSACTION_STATE_PREPARE_ABORT);
 
+    /** States of Kafka that never occur here. */
+    private static final Set<String> UNUSED_STATES = Set.of("Dead", "PrepareEpochFence");
+
     private final TransactionApi api;
 
     TransactionAdminHandlers(TransactionApi api) {
@@ -146,7 +149,7 @@ final class TransactionAdminHandlers {
         Set<Long> producers = new HashSet<>(data.producerIdFilters());
         ListTransactionsResponseData response = new ListTransactionsResponseData()
                 .setUnknownStateFilters(data.stateFilters().stream()
-                        .filter(name -> !STATE_NAMES.containsValue(name))
+                        .filter(name -> !STATE_NAMES.containsValue(name) && !UNUSED_STATES.contains(name))
                         .toList());
         return call(
                 request,

@@ -9,6 +9,7 @@ import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.LogSlice;
@@ -126,8 +127,11 @@ final class SimulatedPartition {
         Optional<ProducerBatch> sequenced = sequenceOf(batch);
         return ProducerBatches.isInTransaction(batch)
                 ? leader.state.proposeTransactional(
-                        ProducerBatches.updateOf(batch, nextOffset, batch.recordCount()), transactionNumber, sequenced)
-                : leader.state.propose(sequenced, batch.recordCount(), List.of(), nextOffset, 0);
+                        ProducerBatches.updateOf(batch, nextOffset, batch.recordCount()),
+                        transactionNumber,
+                        sequenced,
+                        SequencePolicy.STRICT)
+                : leader.state.propose(sequenced, batch.recordCount(), List.of(), nextOffset, 0, SequencePolicy.STRICT);
     }
 
     private static Optional<ProducerBatch> sequenceOf(RecordBatch batch) {

@@ -272,7 +272,7 @@ class KafkaRecordsTest {
         }
         assertThat(batches(read(fetch(topic, at(0, 0))).get(0)))
                 .singleElement()
-                .matches(batch -> batch.producerEpoch() == 1);
+                .matches(batch -> batch.producerEpoch() == 0 && batch.baseSequence() == 1);
     }
 
     /** Pitfall 6. */
@@ -415,7 +415,7 @@ class KafkaRecordsTest {
         }
 
         assertThat(write(topic, 0, sequenced(1, 3, "a")).baseOffset()).isEqualTo(3);
-        assertThat(writeError(topic, sequenced(1, 0, "a"))).isEqualTo(Errors.DUPLICATE_SEQUENCE_NUMBER);
+        assertThat(writeError(topic, sequenced(1, 0, "a"))).isEqualTo(Errors.OUT_OF_ORDER_SEQUENCE_NUMBER);
         assertThat(writeError(topic, sequenced(1, count + 1, "a"))).isEqualTo(Errors.OUT_OF_ORDER_SEQUENCE_NUMBER);
         assertThat(writeError(topic, sequenced(0, count, "a"))).isEqualTo(Errors.INVALID_PRODUCER_EPOCH);
         assertThat(listOffset(client, topic, -1, 11).offset()).isEqualTo(count);
@@ -523,7 +523,6 @@ class KafkaRecordsTest {
                 "truncated", Arrays.copyOf(batch("a"), 30),
                 "magic 0", edited(batch("a"), bytes -> bytes.put(16, (byte) 0)),
                 "magic 1", edited(batch("a"), bytes -> bytes.put(16, (byte) 1)),
-                "transactional", edited(sequenced(0, 0, "a"), bytes -> bytes.putShort(21, (short) 0x10)),
                 "control", edited(batch("a"), bytes -> bytes.putShort(21, (short) 0x20)),
                 "offset gap", edited(batch("a"), bytes -> bytes.putInt(23, 5)));
         for (var entry : invalid.entrySet()) {

@@ -1,0 +1,63 @@
+package io.millrace.broker.listener.kafka.differential;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaModifier;
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import io.millrace.shaded.kafka.common.protocol.ApiKeys;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+class ConnectionDifferentialTest extends DifferentialTest {
+    ConnectionDifferentialTest() {
+        super(ApiKeys.API_VERSIONS, ApiKeys.SASL_HANDSHAKE, ApiKeys.SASL_AUTHENTICATE);
+    }
+
+    @Test
+    void versionsAndFeatures() throws Exception {
+        compare(side -> {
+            side.request(ApiKeys.API_VERSIONS, "{clientSoftwareName: 'test', clientSoftwareVersion: '1.0'}")
+                    .compare("valid");
+        });
+    }
+
+    @Test
+    void saslOnAListenerWithoutIt() throws Exception {
+        compare(side -> {
+            side.request(ApiKeys.SASL_HANDSHAKE, "{mechanism: 'PLAIN'}").on("a").compare("unexpected");
+            side.request(ApiKeys.SASL_AUTHENTICATE, "{authBytes: ?}", new byte[3])
+                    .on("b")
+                    .compare("unexpected");
+        });
+    }
+
+    @Test
+    void everyServedApiIsCompared() throws Exception {
+        Set<ApiKeys> compared = EnumSet.noneOf(ApiKeys.class);
+        for (JavaClass test : new ClassFileImporter()
+                .importPackagesOf(DifferentialTest.class)
+                .get(DifferentialTest.class)
+                .getAllSubclasses()) {
+            if (!test.getModifiers().contains(JavaModifier.ABSTRACT)) {
+                compared.addAll(((DifferentialTest)
+                                test.reflect().getDeclaredConstructor().newInstance())
+                        .apis);
+            }
+        }
+        assertThat(compared).containsAll(servedApis());
+    }
+
+    @Test
+    void differenceFailsTheComparison() {
+        AtomicInteger runs = new AtomicInteger();
+        assertThatThrownBy(() -> compare(side -> side.compare(
+                        "planted", Map.of("topics", List.of(Map.of("name", "a", "size", runs.incrementAndGet()))))))
+                .hasMessageContaining("planted: topics[a].size");
+    }
+}

@@ -1,0 +1,39 @@
+package io.millrace.partition.replica.produce;
+
+import io.millrace.partition.producer.ProducerBatch;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Keeps a Kafka producer's second batch from overtaking its first one across a change of leader.
+ *
+ * <p>The first batch may still be in flight to the old leader. To the new leader, the second one then looks like that of
+ * an expired producer. So a new leader rejects such a batch once. Clients retry a batch only after all earlier ones.
+ */
+final class ResumeGuard {
+    /** The default {@code delivery.timeout.ms}, after which a client has given up on the first batch. */
+    static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(2);
+
+    /** Further batches are rejected until there is room, or until the window ends. */
+    private static final int REJECTED_MAX = 100;
+
+    private final Set<ProducerBatch> rejected = new HashSet<>();
+    private long windowEndNanos;
+
+    void onLeaderReady(long term, long nowNanos) {
+        rejected.clear();
+        windowEndNanos = term == 1 ? nowNanos : nowNanos + WINDOW_NANOS;
+    }
+
+    /** Returns whether an unknown producer may continue with this batch. */
+    boolean admits(ProducerBatch batch, long nowNanos) {
+        if (rejected.remove(batch) || nowNanos - windowEndNanos >= 0) {
+            return true;
+        }
+        if (rejected.size() < REJECTED_MAX) {
+            rejected.add(batch);
+        }
+        return false;
+    }
+}

@@ -1,0 +1,30 @@
+package io.millrace.partition.replica.produce;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.partition.producer.ProducerBatch;
+import org.junit.jupiter.api.Test;
+
+class ResumeGuardTest {
+    private static final ProducerBatch BATCH = new ProducerBatch(7, (short) 0, 5, 1);
+
+    private final ResumeGuard guard = new ResumeGuard();
+
+    @Test
+    void firstLeaderAdmitsAtOnce() {
+        guard.onLeaderReady(1, 0);
+        assertThat(guard.admits(BATCH, 0)).isTrue();
+    }
+
+    @Test
+    void laterLeaderAdmitsOnlyRetriesDuringTheWindow() {
+        guard.onLeaderReady(2, 0);
+        ProducerBatch next = new ProducerBatch(7, (short) 0, 6, 1);
+
+        assertThat(guard.admits(BATCH, 1)).isFalse();
+        assertThat(guard.admits(next, 2)).isFalse();
+        assertThat(guard.admits(BATCH, 3)).isTrue();
+        assertThat(guard.admits(new ProducerBatch(8, (short) 0, 5, 1), ResumeGuard.WINDOW_NANOS))
+                .isTrue();
+    }
+}
