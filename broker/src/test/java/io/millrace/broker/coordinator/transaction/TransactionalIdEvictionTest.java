@@ -33,7 +33,7 @@ class TransactionalIdEvictionTest {
         add("open", 2);
         init(EVE, "z-older", 3);
         init(EVE, "a-newer", 4);
-        assertThat(init(EVE, "next", 5)).extracting("error").isInstanceOf(ApiError.FairShareExceeded.class);
+        assertThat(init(EVE, "next", 5)).extracting("error").isInstanceOf(ApiError.CoordinatorUnavailable.class);
 
         now += 60_000;
         assertThat(init(EVE, "next", 5)).isInstanceOf(TransactionReply.Initialized.class);
