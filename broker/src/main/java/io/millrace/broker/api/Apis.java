@@ -234,6 +234,7 @@ public record Apis(
                 backend.topics(),
                 new ShareCoordinatorClient(backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
                 backend.reader(),
+                leaders,
                 backend.quotas().fetch(),
                 timeouts,
                 backend.gateway()::nowMillis,

@@ -23,7 +23,6 @@ import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.error.ApiError;
-import io.millrace.broker.routing.PartitionKey;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -32,11 +31,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Predicate;
 
 /**
  * The operations of the classic group protocol, and the discovery and description of groups for clients that connect
@@ -207,21 +204,19 @@ public final class ClassicGroupApi {
     /** Returns the groups that this broker coordinates. DESCRIBE on the cluster shows all of them, as in Kafka. */
     public CompletionStage<List<GroupOverview>> listLocal(RequestContext context) {
         boolean seesAll = access.allows(context, Operation.DESCRIBE, Resource.CLUSTER);
-        Predicate<PartitionKey> ledHere = partition -> leaders.leaders()
-                .leaderOf(partition)
-                .filter(leader -> leader.broker().equals(OptionalInt.of(leaders.broker())))
-                .isPresent();
-        return groups.list(ledHere, timeouts.timeoutMillis(context)).thenApply(coordinators -> coordinators.stream()
-                .flatMap(coordinator -> coordinator.groups().stream())
-                .filter(group -> seesAll || access.allows(context, Operation.DESCRIBE, Resource.group(group.group())))
-                .map(group -> new GroupOverview(
-                        group.group(),
-                        group.classic()
-                                .map(GroupReply.ClassicSummary::protocolType)
-                                .orElse(ConsumerProtocol.PROTOCOL_TYPE),
-                        AssignmentState.valueOf(group.state().name()),
-                        group.classic().map(GroupReply.ClassicSummary::phase)))
-                .toList());
+        return groups.list(leaders::isLedHere, timeouts.timeoutMillis(context))
+                .thenApply(coordinators -> coordinators.stream()
+                        .flatMap(coordinator -> coordinator.groups().stream())
+                        .filter(group ->
+                                seesAll || access.allows(context, Operation.DESCRIBE, Resource.group(group.group())))
+                        .map(group -> new GroupOverview(
+                                group.group(),
+                                group.classic()
+                                        .map(GroupReply.ClassicSummary::protocolType)
+                                        .orElse(ConsumerProtocol.PROTOCOL_TYPE),
+                                AssignmentState.valueOf(group.state().name()),
+                                group.classic().map(GroupReply.ClassicSummary::phase)))
+                        .toList());
     }
 
     /** Describes a group of any protocol in the terms of the classic one. */

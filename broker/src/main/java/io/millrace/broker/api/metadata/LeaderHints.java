@@ -32,4 +32,11 @@ public record LeaderHints(LeaderView leaders, int broker, IntPredicate suspected
                 .filter(leader -> !leader.equals(OptionalInt.of(broker)))
                 .orElse(OptionalInt.empty());
     }
+
+    /** Returns whether this broker is the known leader of a partition. */
+    public boolean isLedHere(PartitionKey partition) {
+        return leaders.leaderOf(partition)
+                .filter(leader -> leader.broker().equals(OptionalInt.of(broker)))
+                .isPresent();
+    }
 }

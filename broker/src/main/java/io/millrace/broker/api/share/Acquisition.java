@@ -15,6 +15,7 @@ import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.quota.Throttle;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
@@ -30,6 +31,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +58,7 @@ final class Acquisition {
     private final ResponseMemoryPool.Reservation memory;
     private final @Nullable Throttle throttle;
     private final long deadlineMillis;
+    private final Map<MessageLocation, BatchStamp> stamps = new ConcurrentHashMap<>();
 
     /** The estimate that the quota was charged and that is not settled yet. One stage at a time accesses it. */
     private long prepaidBytes;
@@ -104,7 +107,8 @@ final class Acquisition {
                 topicNames.keySet(),
                 limits.partitions().stream().map(SharedPartition::key).collect(Collectors.toSet()),
                 limits.messagesMax(),
-                bytesMax);
+                bytesMax,
+                member.sessionId());
         return backend.coordinators(caller)
                 .acquire(command, waitMillis, deadlineMillis)
                 .thenCompose(acquired ->
@@ -118,7 +122,7 @@ final class Acquisition {
                         leases -> {
                             memory.resize(bytesMax);
                             return new MessageReader(backend.reader())
-                                    .read(leases.stream().map(Lease::location).toList(), bytesMax);
+                                    .read(leases.stream().map(Lease::location).toList(), bytesMax, stamps::put);
                         },
                         backend.executor())
                 .thenApply(records -> {
@@ -177,9 +181,15 @@ final class Acquisition {
             }
             Delivery delivery = deliveries.computeIfAbsent(
                     lease.location().partition(),
-                    key -> new Delivery(targetOf(key), new ArrayList<>(), new ArrayList<>(), acquired.leaseMillis()));
+                    key -> new Delivery(
+                            targetOf(key),
+                            new ArrayList<>(),
+                            new ArrayList<>(),
+                            new ArrayList<>(),
+                            acquired.leaseMillis()));
             delivery.records().add(record.get());
             delivery.deliveryCounts().add(lease.deliveryCount());
+            delivery.stamps().add(stamps.getOrDefault(lease.location(), BatchStamp.NONE));
         }
         endLeases(backend, member, caller, lost, Action.LOST);
         endLeases(backend, member, caller, unread, Action.UNREADABLE);
@@ -204,6 +214,6 @@ final class Acquisition {
                 actions.add(new LeaseAction(batch.partition(), offsets, action, batch.deliveryCount(), -1, "")));
         long deadline = backend.nowMillis().getAsLong()
                 + backend.timeouts().defaultTimeout().toMillis();
-        var unused = backend.coordinators(caller).settle(member.group(), member.memberId(), actions, deadline);
+        var unused = backend.coordinators(caller).settle(member.group(), member.memberId(), actions, false, deadline);
     }
 }

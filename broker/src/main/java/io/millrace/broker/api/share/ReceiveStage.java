@@ -267,7 +267,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             List<Settlement> batch = settlements.nextBatch();
             if (!batch.isEmpty()) {
                 send(
-                        () -> shares.settle(member.group(), member.memberId(), batch, caller),
+                        () -> shares.settle(member.group(), member.memberId(), batch, false, caller),
                         settlements::complete,
                         this::abort);
             }
@@ -278,7 +278,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             } else if (settlements.isSettled() && !heartbeatInFlight) {
                 phase = Phase.LEAVING;
                 send(
-                        () -> shares.leave(member.group(), member.memberId(), caller),
+                        () -> shares.leave(member.group(), member.memberId(), false, caller),
                         left -> phase = Phase.LEFT,
                         this::abort);
             }

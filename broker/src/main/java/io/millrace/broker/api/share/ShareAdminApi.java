@@ -28,8 +28,6 @@ import java.util.concurrent.CompletionStage;
 
 /** The administration of share groups. {@code queues.proto} documents the operations and errors. Thread-safe. */
 public final class ShareAdminApi {
-    /** The default value of each setting of a share group. */
-    public static final Map<String, String> DEFAULT_SETTINGS = ShareSettings.DEFAULT.values();
 
     private final ShareBackend backend;
     private final AccessControl access;
@@ -41,10 +39,14 @@ public final class ShareAdminApi {
         this.coordinators = backend.coordinators();
     }
 
+    public KafkaShareAdminApi forKafka() {
+        return new KafkaShareAdminApi(backend, this);
+    }
+
     public CompletionStage<ListShareGroupsResponse> listShareGroups(
             ListShareGroupsRequest request, RequestContext caller) {
         return coordinators
-                .list(backend.deadline(caller))
+                .list(coordinator -> true, backend.deadline(caller))
                 .thenApplyAsync(
                         groups -> {
                             ListShareGroupsResponse.Builder response = ListShareGroupsResponse.newBuilder();
@@ -77,7 +79,12 @@ public final class ShareAdminApi {
                 caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
                     checkName("group", group);
                     return backend.coordinators(caller)
-                            .alter(group, request.getSettingsMap(), request.getResetList(), backend.deadline(caller))
+                            .alter(
+                                    group,
+                                    request.getSettingsMap(),
+                                    request.getResetList(),
+                                    false,
+                                    backend.deadline(caller))
                             .thenApply(altered -> AlterShareGroupResponse.newBuilder()
                                     .putAllSettings(altered.settings())
                                     .build());
@@ -90,13 +97,12 @@ public final class ShareAdminApi {
         return access.change(caller, Operation.DELETE, Resource.group(group), "delete-share-group", Map.of(), () -> {
             checkName("group", group);
             return coordinators
-                    .delete(group, backend.deadline(caller))
+                    .delete(group, false, backend.deadline(caller))
                     .thenApply(done -> DeleteShareGroupResponse.getDefaultInstance());
         });
     }
 
-    private CompletionStage<ShareGroupDescription> describe(
-            String name, ShareReply.Described group, RequestContext caller) {
+    CompletionStage<ShareGroupDescription> describe(String name, ShareReply.Described group, RequestContext caller) {
         ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
                 .setGroup(name)
                 .putAllSettings(group.settings())
@@ -113,10 +119,11 @@ public final class ShareAdminApi {
                             .toList());
         }
         List<CompletableFuture<ShareGroupPartition>> partitions = new ArrayList<>();
+        boolean readCommitted = ShareSettings.of(group.settings()).readCommitted();
         for (ShareReply.PartitionProgress progress : group.partitions()) {
             visibleName(progress.partition().topicId(), caller)
-                    .ifPresent(
-                            topic -> partitions.add(withBacklog(topic, progress).toCompletableFuture()));
+                    .ifPresent(topic -> partitions.add(
+                            withBacklog(topic, progress, readCommitted).toCompletableFuture()));
         }
         return CompletableFuture.allOf(partitions.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> description
@@ -126,10 +133,12 @@ public final class ShareAdminApi {
     }
 
     /** If the partition is unavailable, the backlog counts only the messages that the coordinator has read. */
-    private CompletionStage<ShareGroupPartition> withBacklog(String topic, ShareReply.PartitionProgress progress) {
+    private CompletionStage<ShareGroupPartition> withBacklog(
+            String topic, ShareReply.PartitionProgress progress, boolean readCommitted) {
         return backend.reader()
                 .offsets(progress.partition())
-                .thenApply(log -> log.lastStableOffset() - Math.max(log.logStartOffset(), progress.scannedOffset()))
+                .thenApply(log -> (readCommitted ? log.lastStableOffset() : log.highWatermark())
+                        - Math.max(log.logStartOffset(), progress.scannedOffset()))
                 .exceptionally(unavailable -> 0L)
                 .thenApply(unread -> ShareGroupPartition.newBuilder()
                         .setTopic(topic)

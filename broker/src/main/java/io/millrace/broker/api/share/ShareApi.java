@@ -9,6 +9,7 @@ import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.share.DeadLetterHeaders;
 import io.millrace.broker.coordinator.share.state.MessageLocation;
+import io.millrace.broker.coordinator.share.state.ShareCommand;
 import io.millrace.broker.coordinator.share.state.ShareCommand.Action;
 import io.millrace.broker.coordinator.share.state.ShareCommand.LeaseAction;
 import io.millrace.broker.coordinator.share.state.ShareReply;
@@ -25,6 +26,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
@@ -53,6 +56,16 @@ public final class ShareApi {
      * @return whether the group's start offsets are fixed, so that it receives all later records
      */
     public CompletionStage<Boolean> heartbeat(ShareSubscriber member, RequestContext caller) {
+        return join(member, Optional.empty(), caller).thenApply(ShareReply.Joined::ready);
+    }
+
+    /** Like {@link #heartbeat}, but a new group gets Kafka's defaults. Returns the heartbeat interval in ms. */
+    public CompletionStage<Integer> kafkaHeartbeat(ShareSubscriber member, String host, RequestContext caller) {
+        return join(member, Optional.of(host), caller).thenApply(ShareReply.Joined::heartbeatMillis);
+    }
+
+    private CompletionStage<ShareReply.Joined> join(
+            ShareSubscriber member, Optional<String> kafkaHost, RequestContext caller) {
         List<TopicMetadata> topics = existingTopics(member, caller);
         return backend.coordinators(caller)
                 .heartbeat(
@@ -61,8 +74,8 @@ public final class ShareApi {
                         member.clientId(),
                         topics,
                         backend.access().runAs(caller),
-                        backend.deadline(caller))
-                .thenApply(ShareReply.Joined::ready);
+                        kafkaHost,
+                        backend.deadline(caller));
     }
 
     /**
@@ -95,10 +108,11 @@ public final class ShareApi {
     /**
      * Applies settlements in order. An invalid one does not affect the others.
      *
+     * @param kafka see {@link ShareCommand.Settle}
      * @return the failures, ordered by index; all other settlements are durable
      */
     public CompletionStage<List<SettlementError>> settle(
-            String group, String memberId, List<Settlement> settlements, RequestContext caller) {
+            String group, String memberId, List<Settlement> settlements, boolean kafka, RequestContext caller) {
         requireMember(group, memberId, caller);
         check(
                 settlements.stream().mapToLong(Settlement::getOffsetsCount).sum() <= OFFSETS_MAX,
@@ -118,7 +132,7 @@ public final class ShareApi {
             }
         }
         return backend.coordinators(caller)
-                .settle(group, memberId, actions, backend.deadline(caller))
+                .settle(group, memberId, actions, kafka, backend.deadline(caller))
                 .handle((notLeased, thrown) -> {
                     ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
                     for (int i = 0; i < actions.size(); i++) {
@@ -134,12 +148,28 @@ public final class ShareApi {
                 });
     }
 
-    /** Leaves a group. The member's messages become available at once, and their delivery is not counted. */
-    public CompletionStage<Void> leave(String group, String memberId, RequestContext caller) {
+    /** Leaves a group. Unless the member keeps its leases, they end at once, and their delivery is not counted. */
+    public CompletionStage<Void> leave(String group, String memberId, boolean keepsLeases, RequestContext caller) {
         requireMember(group, memberId, caller);
         return backend.coordinators(caller)
-                .leave(group, memberId, backend.deadline(caller))
+                .leave(new ShareCommand.Leave(group, memberId, keepsLeases), backend.deadline(caller))
                 .thenAccept(done -> {});
+    }
+
+    /** Releases the leases of the caller's own session, which needs no rights. After a failure, they expire. */
+    public CompletionStage<Void> endSession(ShareSubscriber member, boolean disconnected, RequestContext caller) {
+        var command = new ShareCommand.EndSession(member.group(), member.memberId(), member.sessionId(), disconnected);
+        return CompletableFuture.completedFuture(command)
+                .thenCompose(end -> backend.coordinators(caller).endSession(end, backend.deadline(caller)))
+                .handle((done, thrown) -> null);
+    }
+
+    public boolean exists(SharedPartition target) {
+        return backend.topics()
+                .metadata()
+                .topic(target.topic())
+                .filter(topic -> target.partition() >= 0 && target.partition() < topic.partitionCount())
+                .isPresent();
     }
 
     /** Checks that the member has topics, and that all of them exist. */
@@ -171,7 +201,8 @@ public final class ShareApi {
         checkOptional("client_id", member.clientId());
     }
 
-    private void requireMember(String group, String memberId, RequestContext caller) {
+    /** Authorizes a member, and validates its names. */
+    public void requireMember(String group, String memberId, RequestContext caller) {
         backend.requireGroup(caller, Operation.READ, group);
         check(
                 memberId.length() <= MEMBER_ID_LENGTH_MAX,

@@ -1,6 +1,7 @@
 package io.millrace.broker.api.share;
 
 import io.millrace.broker.api.group.GroupRequestValidator;
+import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
@@ -24,6 +25,7 @@ public record ShareBackend(
         TopicLookup topics,
         ShareCoordinatorClient coordinators,
         PartitionReader reader,
+        LeaderHints leaders,
         RateQuota fetchQuota,
         RequestTimeouts timeouts,
         LongSupplier nowMillis,

@@ -108,7 +108,7 @@ public final class ShareBackupApi {
 
     private PortableShareState.Cursor cursor(ShareGroupBackup.Cursor cursor) {
         boolean redrives = cursor.getPartition() == REDRIVE_PARTITION;
-        check(cursor.getPosition() >= (redrives ? 0 : ShareEffect.EARLIEST), "cursors", "a position is negative");
+        check(cursor.getPosition() >= (redrives ? 0 : ShareEffect.UNDECIDED), "cursors", "a position is negative");
         long topicId =
                 keyOf(cursor.getTopic(), redrives ? 0 : cursor.getPartition()).topicId();
         return new PortableShareState.Cursor(

@@ -88,10 +88,11 @@ final class ShareGroupTracer {
     /** Searches the dead-letter topic once, for all groups that may have written the message to it. */
     private CompletionStage<Letters> findLetters(List<GroupTrace> groups) {
         Set<String> names = groups.stream()
+                .filter(group -> !aborted || !group.readCommitted())
                 .filter(group -> group.scanned() && group.message().isEmpty() && group.deadLettered() > 0)
                 .map(GroupTrace::group)
                 .collect(Collectors.toSet());
-        if (names.isEmpty() || aborted) {
+        if (names.isEmpty()) {
             return noLetters("");
         } else if (!mayReadLetters()) {
             return noLetters("you may not read " + deadLetterTopic);
@@ -144,7 +145,7 @@ final class ShareGroupTracer {
         Letter letter = letters.byGroup().get(group.group());
         if (!group.scanned()) {
             return message.setState(State.NOT_READ).setSummary("The group has not read this far yet." + pause);
-        } else if (aborted) {
+        } else if (aborted && group.readCommitted()) {
             return message.setState(State.DONE).setSummary("Skipped, because its transaction aborted.");
         } else if (letter != null) {
             return withLetter(message, letter, group.redrive());
@@ -159,7 +160,8 @@ final class ShareGroupTracer {
                     .setSummary("Finished. It may be a dead letter, but " + letters.caveat() + ".");
         }
         return message.setState(State.DONE)
-                .setSummary("Acknowledged, unless the group started after it or had another filter then.");
+                .setSummary((group.discards() ? "Acknowledged or discarded" : "Acknowledged")
+                        + ", unless the group started after it or had another filter then.");
     }
 
     private ShareMessage.Builder withLetter(

@@ -3,6 +3,7 @@ package io.millrace.broker.coordinator.share;
 import io.millrace.broker.coordinator.share.state.MessageLocation;
 import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.coordinator.transfer.model.ReadResult;
+import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -12,6 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 
 /** The reader of the payloads of a share group's messages. Thread-safe. */
@@ -19,7 +21,7 @@ public final class MessageReader {
     private final PartitionReader reader;
 
     public MessageReader(PartitionReader reader) {
-        this.reader = reader;
+        this.reader = reader.withIsolation(false); // The scan has applied the isolation level.
     }
 
     /**
@@ -31,6 +33,12 @@ public final class MessageReader {
      */
     public CompletionStage<Map<MessageLocation, Optional<StoredRecord>>> read(
             List<MessageLocation> messages, int bytesMax) {
+        return read(messages, bytesMax, (message, stamp) -> {});
+    }
+
+    /** @param onStamp receives the stamp of each record with the location where it is stored, on any thread */
+    public CompletionStage<Map<MessageLocation, Optional<StoredRecord>>> read(
+            List<MessageLocation> messages, int bytesMax, BiConsumer<MessageLocation, BatchStamp> onStamp) {
         Map<MessageLocation, Optional<StoredRecord>> found = new ConcurrentHashMap<>();
         List<CompletableFuture<?>> reads = new ArrayList<>();
         messages.stream()
@@ -41,7 +49,15 @@ public final class MessageReader {
                                         .map(MessageLocation::payloadOffset)
                                         .toList(),
                                 bytesMax)
-                        .thenAccept(result -> collect(wanted, result, found))
+                        .thenAccept(result -> {
+                            collect(wanted, result, found);
+                            for (int i = 0; i < result.records().size(); i++) {
+                                long offset = result.records().get(i).offset();
+                                onStamp.accept(
+                                        new MessageLocation(partition, offset),
+                                        result.stamps().get(i));
+                            }
+                        })
                         .toCompletableFuture()));
         return CompletableFuture.allOf(reads.toArray(CompletableFuture[]::new)).handle((done, failure) -> found);
     }

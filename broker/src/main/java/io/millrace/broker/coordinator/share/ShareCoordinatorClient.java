@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -57,23 +58,30 @@ public final class ShareCoordinatorClient {
         return new ShareCoordinatorClient(coordinators.as(caller), gateway);
     }
 
-    /** Joins or stays for 45 s. Waits briefly for the start offsets of new topics. */
+    /** Joins, or stays for the session timeout. Waits briefly for the start offsets of new topics. */
     public CompletionStage<ShareReply.Joined> heartbeat(
             String group,
             String memberId,
             String clientId,
             List<TopicMetadata> topics,
             RunAs runAs,
+            Optional<String> kafkaHost,
             long deadlineMillis) {
         var subscribed = topics.stream()
                 .map(topic -> new ShareCommand.SubscribedTopic(topic.name(), topic.id(), topic.partitionCount()))
                 .toList();
-        return create(new ShareCommand.Heartbeat(group, memberId, clientId, subscribed, nonce(), runAs), deadlineMillis)
+        return create(
+                        new ShareCommand.Heartbeat(group, memberId, clientId, subscribed, nonce(), runAs, kafkaHost),
+                        deadlineMillis)
                 .thenApply(ShareReply.Joined.class::cast);
     }
 
-    public CompletionStage<?> leave(String group, String memberId, long deadlineMillis) {
-        return send(new ShareCommand.Leave(group, memberId), CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
+    public CompletionStage<?> leave(ShareCommand.Leave command, long deadlineMillis) {
+        return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
+    }
+
+    public CompletionStage<?> endSession(ShareCommand.EndSession command, long deadlineMillis) {
+        return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
     }
 
     /** Leases at most 2,000 messages. After an empty reply, call it again. Waits for at most 2 s. */
@@ -85,11 +93,11 @@ public final class ShareCoordinatorClient {
 
     /** Returns, for each action, the offsets that the member does not hold. After a failure, some may be applied. */
     public CompletionStage<List<List<Long>>> settle(
-            String group, String memberId, List<LeaseAction> actions, long deadlineMillis) {
+            String group, String memberId, List<LeaseAction> actions, boolean kafka, long deadlineMillis) {
         CompletionStage<List<List<Long>>> result = CompletableFuture.completedFuture(new ArrayList<>());
         for (int i = 0; i < actions.size(); i += ACTIONS_PER_COMMAND) {
             var command = new ShareCommand.Settle(
-                    group, memberId, actions.subList(i, Math.min(actions.size(), i + ACTIONS_PER_COMMAND)));
+                    group, memberId, actions.subList(i, Math.min(actions.size(), i + ACTIONS_PER_COMMAND)), kafka);
             result = result.thenCompose(notLeased -> send(command, CommandKind.WRITE, 0, deadlineMillis)
                     .thenApply(reply -> {
                         notLeased.addAll(((ShareReply.Settled) reply).notLeased());
@@ -101,11 +109,11 @@ public final class ShareCoordinatorClient {
 
     /** Validates and changes settings. It compiles the filter, so do not call it on an actor or I/O thread. */
     public CompletionStage<ShareReply.Described> alter(
-            String group, Map<String, String> changes, List<String> reset, long deadlineMillis) {
+            String group, Map<String, String> changes, List<String> reset, boolean kafka, long deadlineMillis) {
         validate(changes, reset);
         return create(
                         new ShareCommand.Alter(
-                                group, changes, reset.stream().distinct().toList(), nonce()),
+                                group, changes, reset.stream().distinct().toList(), nonce(), kafka),
                         deadlineMillis)
                 .thenApply(ShareReply.Described.class::cast);
     }
@@ -115,19 +123,22 @@ public final class ShareCoordinatorClient {
                 .thenApply(ShareReply.Described.class::cast);
     }
 
-    public CompletionStage<?> delete(String group, long deadlineMillis) {
-        return send(new ShareCommand.Delete(group), CommandKind.WRITE, 0, deadlineMillis);
+    public CompletionStage<?> delete(String group, boolean keepsKafkaConfigs, long deadlineMillis) {
+        return send(new ShareCommand.Delete(group, keepsKafkaConfigs), CommandKind.WRITE, 0, deadlineMillis);
     }
 
     public CompletionStage<?> resolveDeadLetters(ShareCommand.ResolveDeadLetters command, long deadlineMillis) {
         return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
     }
 
-    /** Returns the groups of all coordinators, ordered by name. */
-    public CompletionStage<List<ShareReply.GroupSummary>> list(long deadlineMillis) {
+    /** Returns the groups of the selected coordinators, ordered by name. */
+    public CompletionStage<List<ShareReply.GroupSummary>> list(Predicate<PartitionKey> selected, long deadlineMillis) {
         CompletionStage<Stream<ShareReply.GroupSummary>> all = CompletableFuture.completedFuture(Stream.empty());
         TopicMetadata topic = coordinators.topic().orElse(null);
         for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
+            if (!selected.test(new PartitionKey(topic.id(), i))) {
+                continue;
+            }
             all = all.thenCombine(
                     coordinators.send(topic, i, new ShareCommand.ListGroups(""), CommandKind.READ, 0, deadlineMillis),
                     (groups, reply) -> Stream.concat(groups, ((ShareReply.Listed) accepted(reply)).groups().stream()));
@@ -197,7 +208,8 @@ public final class ShareCoordinatorClient {
                 .thenApply(ShareReply.Imported.class::cast);
     }
 
-    private static void validate(Map<String, String> changes, List<String> reset) {
+    /** Throws if a change of settings is invalid. It compiles the filter. */
+    public static void validate(Map<String, String> changes, List<String> reset) {
         ShareSettings.validate(changes, reset).ifPresent(error -> {
             throw error.asException();
         });

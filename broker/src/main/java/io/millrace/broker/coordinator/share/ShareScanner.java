@@ -12,6 +12,7 @@ import io.millrace.broker.filter.FilterScan;
 import io.millrace.broker.filter.RecordFilter;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordLimits;
@@ -20,6 +21,7 @@ import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
@@ -51,12 +53,11 @@ final class ShareScanner {
         if (topic == null) {
             return CompletableFuture.completedFuture(nothingBefore(scan, scan.offset()));
         } else if (scan.offset() < 0) {
-            return reader.offsets(scan.partition())
-                    .thenApply(offsets -> nothingBefore(
-                            scan,
-                            scan.offset() == ShareEffect.LATEST
-                                    ? offsets.lastStableOffset()
-                                    : offsets.logStartOffset()));
+            OptionalLong since = scan.offset() == ShareEffect.BY_DURATION
+                    ? OptionalLong.of(scan.sinceMillis())
+                    : OptionalLong.empty();
+            return reader.offsets(scan.partition(), since)
+                    .thenApply(offsets -> nothingBefore(scan, startOffset(scan, offsets)));
         }
         return awaitQuota(scan)
                 .thenCompose(admitted -> admitted && mayRead(scan, topic)
@@ -64,14 +65,22 @@ final class ShareScanner {
                         : CompletableFuture.completedFuture(new ShareCommand.Postponed(scan.group(), scan.id())));
     }
 
+    private static long startOffset(ShareEffect.Scan scan, PartitionReply.Offsets log) {
+        long end = scan.readCommitted() ? log.lastStableOffset() : log.highWatermark();
+        return scan.offset() == ShareEffect.EARLIEST
+                ? log.logStartOffset()
+                : log.atTimestamp().map(found -> found.offset()).orElse(end);
+    }
+
     private CompletionStage<ShareCommand> read(ShareEffect.Scan scan, TopicMetadata topic) {
-        return reader.read(
-                scan.partition(),
-                scan.offset(),
-                scan.recordsMax(),
-                READ_BYTES,
-                scan.waitMillis(),
-                read -> select(scan, topic, read));
+        return reader.withIsolation(scan.readCommitted())
+                .read(
+                        scan.partition(),
+                        scan.offset(),
+                        scan.recordsMax(),
+                        READ_BYTES,
+                        scan.waitMillis(),
+                        read -> select(scan, topic, read));
     }
 
     /** A scan is charged only for the records that it skips. The others are charged when they are delivered or fail. */

@@ -12,6 +12,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordCursor;
@@ -30,7 +31,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reader with which coordinators get decoded records from any partition, with {@code read_committed} isolation.
+ * The reader with which coordinators get decoded records from any partition, by default only committed ones.
  * Each call is one attempt, whose stage fails after a transient problem. Thread-safe.
  *
  * <p>Each of its threads decompresses one batch at a time, and copies the selected records out of it.
@@ -38,16 +39,26 @@ import org.jspecify.annotations.Nullable;
 public final class PartitionReader {
     private static final long ATTEMPT_TIMEOUT_MILLIS = 5_000;
     private static final int FETCH_BYTES_MAX = 512 << 10;
-    private static final ReadMode LEADER = new ReadMode(false, false, true);
-    private static final ReadMode ANY_REPLICA = new ReadMode(true, false, true);
 
-    private final TransferPool pool = new TransferPool("internal-reader");
+    private final TransferPool pool;
     private final TopicResolver topics;
     private final PartitionGateway gateway;
+    private final boolean readCommitted;
 
     public PartitionReader(Supplier<ClusterMetadata> metadata, PartitionGateway gateway) {
-        this.topics = new TopicResolver(metadata);
+        this(new TransferPool("internal-reader"), new TopicResolver(metadata), gateway, true);
+    }
+
+    private PartitionReader(TransferPool pool, TopicResolver topics, PartitionGateway gateway, boolean readCommitted) {
+        this.pool = pool;
+        this.topics = topics;
         this.gateway = gateway;
+        this.readCommitted = readCommitted;
+    }
+
+    /** Returns a reader that shares this one's threads and memory. */
+    public PartitionReader withIsolation(boolean committedOnly) {
+        return new PartitionReader(pool, topics, gateway, committedOnly);
     }
 
     /** Returns the bytes in progress. */
@@ -113,11 +124,16 @@ public final class PartitionReader {
 
     /** Returns the current offsets of a partition. Fails with UNKNOWN_TOPIC if the topic is deleted. */
     public CompletionStage<PartitionReply.Offsets> offsets(PartitionKey partition) {
+        return offsets(partition, OptionalLong.empty());
+    }
+
+    /** Also looks up the first record with this timestamp or a later one. */
+    public CompletionStage<PartitionReply.Offsets> offsets(PartitionKey partition, OptionalLong timestampMillis) {
         return CompletableFuture.completedFuture(partition)
                 .thenCompose(key -> gateway.send(
                                 topics.target(key).orElseThrow(() -> new ApiError.UnknownTopic("id " + key.topicId())
                                         .asException()),
-                                new PartitionRequest.Offsets(OptionalLong.empty(), ReadMode.LEADER),
+                                new PartitionRequest.Offsets(timestampMillis, ReadMode.LEADER),
                                 gateway.nowMillis() + ATTEMPT_TIMEOUT_MILLIS)
                         .response())
                 .thenApply(PartitionReply.Offsets.class::cast);
@@ -128,7 +144,8 @@ public final class PartitionReader {
         long from = selection.next;
         PartitionTarget target = topics.target(partition).orElse(null);
         if (target == null) {
-            return CompletableFuture.completedFuture(then.apply(new ReadResult(List.of(), from, 0, from, true)));
+            return CompletableFuture.completedFuture(
+                    then.apply(new ReadResult(List.of(), List.of(), from, 0, from, true)));
         }
         int fetchBytes = Math.max(1, Math.min(selection.bytesMax, FETCH_BYTES_MAX));
         return fetchNearest(target, from, fetchBytes, waitMillis)
@@ -153,8 +170,10 @@ public final class PartitionReader {
             PartitionTarget target, long from, int bytes, long waitMillis) {
         long waitUntil = gateway.nowMillis() + waitMillis;
         long deadline = waitUntil + ATTEMPT_TIMEOUT_MILLIS;
-        PartitionRequest fromLeader = new PartitionRequest.Fetch(from, bytes, 1, waitUntil, LEADER);
-        return gateway.send(target, new PartitionRequest.Fetch(from, bytes, 1, 0, ANY_REPLICA), deadline)
+        PartitionRequest fromLeader =
+                new PartitionRequest.Fetch(from, bytes, 1, waitUntil, ReadMode.leader(readCommitted));
+        ReadMode anyReplica = new ReadMode(true, false, readCommitted);
+        return gateway.send(target, new PartitionRequest.Fetch(from, bytes, 1, 0, anyReplica), deadline)
                 .response()
                 .thenCompose(reply -> ((PartitionReply.Fetched) reply).batches().isEmpty()
                         ? gateway.send(target, fromLeader, deadline).response()
@@ -171,12 +190,18 @@ public final class PartitionReader {
             return fetch(partition, selection, 0, then);
         }
         return CompletableFuture.completedFuture(then.apply(new ReadResult(
-                selection.records, selection.next, fetched.logStartOffset(), fetched.lastStableOffset(), false)));
+                selection.records,
+                selection.stamps,
+                selection.next,
+                fetched.logStartOffset(),
+                fetched.lastStableOffset(),
+                false)));
     }
 
     /** The progress of one read. One thread uses it at a time. */
     private static final class Selection {
         final List<StoredRecord> records = new ArrayList<>();
+        final List<BatchStamp> stamps = new ArrayList<>();
 
         /** Null to select every offset. */
         final @Nullable NavigableSet<Long> wanted;
@@ -199,7 +224,7 @@ public final class PartitionReader {
                 boolean isWanted = wanted == null
                         || !wanted.subSet(batch.baseOffset(), batch.nextOffset())
                                 .isEmpty();
-                if (isWanted && !batch.isControl() && !add(batch.cursor())) {
+                if (isWanted && !batch.isControl() && !add(batch.cursor(), BatchStamp.of(batch))) {
                     return false;
                 }
                 next = Math.max(next, batch.nextOffset());
@@ -207,7 +232,7 @@ public final class PartitionReader {
             return true;
         }
 
-        private boolean add(RecordCursor cursor) {
+        private boolean add(RecordCursor cursor, BatchStamp stamp) {
             while (cursor.next()) {
                 long offset = cursor.offset();
                 if (offset < next || (wanted != null && !wanted.contains(offset))) {
@@ -221,6 +246,7 @@ public final class PartitionReader {
                     return false;
                 }
                 records.add(copyOf(cursor));
+                stamps.add(stamp);
             }
             return true;
         }

@@ -205,7 +205,7 @@ class RouteSimulationTest {
                 case SCAN -> {
                     int from = (int) step.progress().nextOffset();
                     int to = Math.min(RECORDS, from + random.nextInt(8));
-                    ReadResult read = new ReadResult(source.subList(from, to), to, 0, RECORDS, false);
+                    ReadResult read = new ReadResult(source.subList(from, to), List.of(), to, 0, RECORDS, false);
                     respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true))
                             .result());
                 }

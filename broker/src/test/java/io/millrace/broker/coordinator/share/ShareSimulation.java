@@ -152,10 +152,17 @@ final class ShareSimulation {
 
     private void acquire(String member) {
         long sentMillis = network.nowMillis();
-        var command = new ShareCommand.Acquire(GROUP, member, Set.of(TOPIC), Set.of(), 3, 1_000);
+        long session = network.random.nextLong();
+        boolean disconnects = network.fault(0.05);
+        var command = new ShareCommand.Acquire(GROUP, member, Set.of(TOPIC), Set.of(), 3, 1_000, session);
         network.<ShareReply>call(
                 SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command, respond), reply -> {
-                    if (reply.orElse(null) instanceof ShareReply.Acquired acquired) {
+                    if (disconnects) { // This must not release the leases of the member's later sessions.
+                        network.within(
+                                100,
+                                () -> coordinator.handle(
+                                        new ShareCommand.EndSession(GROUP, member, session, true), done -> {}));
+                    } else if (reply.orElse(null) instanceof ShareReply.Acquired acquired) {
                         acquired.leases().forEach(lease -> onDelivery(member, lease, sentMillis));
                     }
                     network.within(30, () -> acquire(member));
@@ -193,7 +200,8 @@ final class ShareSimulation {
                 GROUP,
                 member,
                 List.of(new ShareCommand.LeaseAction(
-                        message.location.partition(), List.of(message.location.offset()), action, count, -1, "")));
+                        message.location.partition(), List.of(message.location.offset()), action, count, -1, "")),
+                !succeeds && member.equals("a"));
         network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
             if (succeeds && ((ShareReply.Settled) reply).notLeased().get(0).isEmpty()) {
                 check(!message.deadLettered, message, "was acknowledged as a dead letter");

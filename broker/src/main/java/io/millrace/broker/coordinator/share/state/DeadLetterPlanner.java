@@ -43,7 +43,11 @@ final class DeadLetterPlanner {
         MessageIndex index = state.index();
         failuresByNumber.keySet().retainAll(index.writingByNumber.keySet());
         index.deadLettersFailing = !failuresByNumber.isEmpty();
-        if (!index.failedBySource.isEmpty()) {
+        if (!state.settings.deadLetters()) {
+            state.finish(
+                    index.failedBySource.values().stream().flatMap(Set::stream).toList(),
+                    ShareEffect.Outcome.DISCARDED);
+        } else if (!index.failedBySource.isEmpty()) {
             commitIntents(index);
         }
         Set<Long> inFlight = Set.copyOf(numbersByEffect.values());

@@ -22,7 +22,10 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The deliveries of one group. The states extend those of KIP-932 with retry delays and dead letters.
@@ -86,6 +89,7 @@ final class LeaseManager {
                 .setCount(message.delivery.getCount() + 1)
                 .setMemberId(request.memberId())
                 .setLeaseMillis(leaseMillis));
+        chosen.forEach(message -> message.sessionId = request.sessionId());
         state.count(Outcome.DELIVERED, chosen.size());
         return ShareReply.Acquired.of(
                 chosen.stream()
@@ -114,9 +118,11 @@ final class LeaseManager {
                 break;
             }
             Set<Long> offsets = new HashSet<>();
+            int free = freeLeases(partition.first().partition());
             for (TrackedMessage message : breaker.isOpen() ? partition.descendingSet() : partition) {
                 bytes += message.stored.getSizeBytes();
                 if (chosen.size() + twins.size() >= countMax
+                        || offsets.size() >= free
                         || (bytes > request.bytesMax() && !chosen.isEmpty())
                         || message.dueMillis <= context.nowMillis) {
                     break;
@@ -134,9 +140,14 @@ final class LeaseManager {
     private Stream<NavigableSet<TrackedMessage>> deliverableTo(Acquire request) {
         return state.index().deliverable.entrySet().stream()
                 .filter(entry -> request.topicIds().contains(entry.getKey().topicId())
+                        && freeLeases(entry.getKey()) > 0
                         && (request.partitions().isEmpty()
                                 || request.partitions().contains(entry.getKey())))
                 .map(Map.Entry::getValue);
+    }
+
+    private int freeLeases(PartitionKey partition) {
+        return state.settings.partitionLeasesMax() - state.index().leaseCount(partition);
     }
 
     private boolean isAvoided(NavigableSet<TrackedMessage> partition) {
@@ -179,10 +190,8 @@ final class LeaseManager {
             Set<TrackedMessage> held = new LinkedHashSet<>();
             List<Long> failed = new ArrayList<>();
             for (long offset : action.offsets()) {
-                TrackedMessage message = state.index().leasedAt(action.partition(), offset);
-                if (message != null
-                        && message.delivery.getMemberId().equals(memberId)
-                        && (action.deliveryCount() == 0 || action.deliveryCount() == message.delivery.getCount())) {
+                TrackedMessage message = heldAt(memberId, action, offset);
+                if (message != null) {
                     held.add(message);
                     continue;
                 }
@@ -198,6 +207,37 @@ final class LeaseManager {
             notLeased.add(failed);
         }
         return new ShareReply.Settled(notLeased);
+    }
+
+    /** See {@link ShareCommand.Settle#kafka}. */
+    ShareReply settleByPartition(String memberId, List<LeaseAction> actions) {
+        Map<PartitionKey, Long> lastNotHeld = new TreeMap<>();
+        for (LeaseAction action : actions) {
+            action.offsets().stream()
+                    .filter(offset -> heldAt(memberId, action, offset) == null
+                            || (action.action() == Action.RENEW && !state.settings.renewable()))
+                    .forEach(offset -> lastNotHeld.merge(action.partition(), offset, Math::max));
+        }
+        if (!lastNotHeld.isEmpty()) {
+            Map<PartitionKey, Long> starts = new HashMap<>();
+            state.cursors.forEach((key, cursor) -> starts.put(key, cursor.getPosition()));
+            state.messages.values().forEach(it -> starts.merge(it.partition(), it.stored.getOffset(), Math::min));
+            lastNotHeld.entrySet().removeIf(last -> last.getValue() < starts.getOrDefault(last.getKey(), 0L));
+        }
+        Predicate<LeaseAction> valid = action -> !lastNotHeld.containsKey(action.partition());
+        settle(memberId, actions.stream().filter(valid).toList());
+        return new ShareReply.Settled(actions.stream()
+                .map(action -> valid.test(action) ? List.<Long>of() : action.offsets())
+                .toList());
+    }
+
+    private @Nullable TrackedMessage heldAt(String memberId, LeaseAction action, long offset) {
+        TrackedMessage message = state.index().leasedAt(action.partition(), offset);
+        return message != null
+                        && message.delivery.getMemberId().equals(memberId)
+                        && (action.deliveryCount() == 0 || action.deliveryCount() == message.delivery.getCount())
+                ? message
+                : null;
     }
 
     private Set<Receipt> receiptsOf(String memberId) {
@@ -251,6 +291,19 @@ final class LeaseManager {
         returnUncounted(state.index().leased().stream()
                 .filter(message -> message.delivery.getMemberId().equals(memberId))
                 .toList());
+    }
+
+    /** A disconnected member may still be processing its messages, so it keeps them if the group orders keys. */
+    void endSession(String memberId, ShareCommand.EndSession end) {
+        List<TrackedMessage> held = state.index().leased().stream()
+                .filter(it -> it.sessionId == end.sessionId()
+                        && it.delivery.getMemberId().equals(memberId))
+                .toList();
+        if (!end.disconnected() && !state.settings.kafkaDefaults()) {
+            returnUncounted(held);
+        } else if (!held.isEmpty() && !(end.disconnected() && state.settings.keyOrdered())) {
+            retry(held, -1, "the share session ended with no retries left");
+        }
     }
 
     private void returnUncounted(Collection<TrackedMessage> held) {

@@ -5,6 +5,7 @@ import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -37,6 +38,7 @@ final class MessageIndex {
 
     private final Map<LeaseKey, TrackedMessage> leases = new LinkedHashMap<>();
     private final Map<Long, ArrayDeque<TrackedMessage>> byKey = new HashMap<>();
+    private final Map<PartitionKey, NavigableSet<TrackedMessage>> leasedByPartition = new TreeMap<>();
     private final ShareSettings settings;
 
     MessageIndex(ShareSettings settings) {
@@ -45,6 +47,12 @@ final class MessageIndex {
 
     Collection<TrackedMessage> leased() {
         return leases.values();
+    }
+
+    int leaseCount(PartitionKey partition) {
+        return leasedByPartition
+                .getOrDefault(partition, Collections.emptyNavigableSet())
+                .size();
     }
 
     @Nullable TrackedMessage leasedAt(PartitionKey partition, long offset) {
@@ -100,6 +108,7 @@ final class MessageIndex {
                 schedule(message, expiryMillis);
             }
             case LEASED -> {
+                put(leasedByPartition, message.partition(), message);
                 leases.put(new LeaseKey(message.partition(), message.stored.getOffset()), message);
                 schedule(message, nowMillis + message.delivery.getLeaseMillis());
             }
@@ -114,7 +123,10 @@ final class MessageIndex {
         schedule(message, Long.MAX_VALUE);
         switch (message.status()) {
             case AVAILABLE -> remove(deliverable, message.partition(), message);
-            case LEASED -> leases.remove(new LeaseKey(message.partition(), message.stored.getOffset()));
+            case LEASED -> {
+                remove(leasedByPartition, message.partition(), message);
+                leases.remove(new LeaseKey(message.partition(), message.stored.getOffset()));
+            }
             case FAILED -> remove(failedBySource, message.source(), message);
             case WRITING -> remove(writingByNumber, message.delivery.getWriteNumber(), message);
             default -> {}

@@ -34,6 +34,8 @@ final class MessageInspector {
                 state.header.getPaused(),
                 cursor.getPosition() > offset,
                 state.settings.filter(),
+                state.settings.readCommitted(),
+                !state.settings.deadLetters(),
                 cursor.getDeadLettered(),
                 new ShareReply.RedriveProgress(
                         redrive.getDeadLetterTopicId(),

@@ -59,12 +59,12 @@ final class ScanPlanner {
         if (full.isPresent()) {
             return full;
         }
+        long start = state.settings.kafkaDefaults() ? ShareEffect.UNDECIDED : state.settings.startPosition();
         for (int partition = known; partition < topic.partitions(); partition++) {
             state.write(StoredCursor.newBuilder()
                     .setTopicId(topic.id())
                     .setPartition(partition)
-                    .setPosition(
-                            known == 0 && state.settings.startsAtLatest() ? ShareEffect.LATEST : ShareEffect.EARLIEST));
+                    .setPosition(known == 0 ? start : ShareEffect.EARLIEST));
         }
         return Optional.empty();
     }
@@ -76,10 +76,21 @@ final class ScanPlanner {
     }
 
     boolean hasStartOffsets(long topicId) {
-        return cursorsOf(topicId).stream().noneMatch(cursor -> cursor.getPosition() == ShareEffect.LATEST);
+        return cursorsOf(topicId).stream()
+                .map(StoredCursor::getPosition)
+                .noneMatch(position -> position == ShareEffect.LATEST || position == ShareEffect.BY_DURATION);
+    }
+
+    /** As in Kafka, {@code auto.offset.reset} can still change between a member's join and its first fetch. */
+    void decideStart(long topicId) {
+        cursorsOf(topicId).stream()
+                .filter(cursor -> cursor.getPosition() == ShareEffect.UNDECIDED)
+                .toList()
+                .forEach(cursor -> state.write(cursor.toBuilder().setPosition(state.settings.startPosition())));
     }
 
     void onDemand(long topicId) {
+        decideStart(topicId);
         if (!cursorsOf(topicId).isEmpty()) {
             demandUntilMillis.put(topicId, context.nowMillis + DEMAND_MILLIS);
         }
@@ -142,6 +153,7 @@ final class ScanPlanner {
                 && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
         state.cursors.forEach((key, cursor) -> {
             if (!scanning.contains(key)
+                    && cursor.getPosition() != ShareEffect.UNDECIDED
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX
                     && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, stock)))) {
@@ -156,7 +168,9 @@ final class ScanPlanner {
                         Math.min(RECORDS_MAX, Math.max(stock, context.limits.groupTrackedMin())),
                         ++context.scansInFlight <= LONG_POLLS_MAX ? LONG_POLL_MILLIS : SHORT_POLL_MILLIS,
                         state.consumer(),
-                        !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key));
+                        !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key),
+                        isRedrive || state.settings.readCommitted(),
+                        Math.max(0, context.nowMillis - state.settings.startAgeMillis()));
                 inFlight.put(scan.id(), scan);
                 scanning.add(key);
                 context.effects.add(scan);
@@ -208,6 +222,7 @@ final class ScanPlanner {
         StoredCursor cursor = state.cursors.get(key);
         if (cursor == null
                 || !sourceOf(cursor).equals(scan.partition())
+                || (!isRedrive && scan.readCommitted() != state.settings.readCommitted())
                 || (!isRedrive && !scan.filter().equals(state.settings.filter()))) {
             return;
         }

@@ -4,6 +4,7 @@ import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.RunAs;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /** A request to a share coordinator, or the result of one of its effects. */
@@ -18,20 +19,34 @@ public sealed interface ShareCommand {
      * Joins a group or stays in it. Creates the group, and its positions in new topics and partitions.
      *
      * @param nonce a random string that distinguishes a new group from a deleted one with the same name
+     * @param kafkaHost present if the member is a Kafka client, whose new group gets Kafka's defaults
      */
     record Heartbeat(
-            String group, String memberId, String clientId, List<SubscribedTopic> topics, String nonce, RunAs runAs)
+            String group,
+            String memberId,
+            String clientId,
+            List<SubscribedTopic> topics,
+            String nonce,
+            RunAs runAs,
+            Optional<String> kafkaHost)
             implements ShareCommand {
         public Heartbeat(String group, String memberId, String clientId, List<SubscribedTopic> topics, String nonce) {
-            this(group, memberId, clientId, topics, nonce, RunAs.NONE);
+            this(group, memberId, clientId, topics, nonce, RunAs.NONE, Optional.empty());
         }
     }
 
     /** The result of a scan that has read nothing, because the consumer lacks a right or has used up its quota. */
     record Postponed(String group, long effectId) implements ShareCommand {}
 
-    /** Leaves a group, and returns the member's leases as {@link Action#RETURN} does. */
-    record Leave(String group, String memberId) implements ShareCommand {}
+    /** Leaves a group. Unless the member keeps its leases, they are returned as by {@link Action#RETURN}. */
+    record Leave(String group, String memberId, boolean keepsLeases) implements ShareCommand {
+        public Leave(String group, String memberId) {
+            this(group, memberId, false);
+        }
+    }
+
+    /** Releases the leases that this coordinator has granted to a Kafka share session. */
+    record EndSession(String group, String memberId, long sessionId, boolean disconnected) implements ShareCommand {}
 
     /**
      * Leases available messages. If there are none, the reply waits until there may be some, and is then empty. A
@@ -39,6 +54,7 @@ public sealed interface ShareCommand {
      *
      * @param partitions the only partitions of the topics to use; empty selects all
      * @param bytesMax the limit on the sum of the sizes; the first message may exceed it
+     * @param sessionId for {@link EndSession}, or 0
      */
     record Acquire(
             String group,
@@ -46,8 +62,19 @@ public sealed interface ShareCommand {
             Set<Long> topicIds,
             Set<PartitionKey> partitions,
             int messagesMax,
-            int bytesMax)
-            implements ShareCommand {}
+            int bytesMax,
+            long sessionId)
+            implements ShareCommand {
+        public Acquire(
+                String group,
+                String memberId,
+                Set<Long> topicIds,
+                Set<PartitionKey> partitions,
+                int messagesMax,
+                int bytesMax) {
+            this(group, memberId, topicIds, partitions, messagesMax, bytesMax, 0);
+        }
+    }
 
     /** What a member does with leased messages. */
     enum Action {
@@ -91,20 +118,39 @@ public sealed interface ShareCommand {
         }
     }
 
-    /** Applies actions in order. A recent action that ended a lease succeeds again if it is repeated. */
-    record Settle(String group, String memberId, List<LeaseAction> actions) implements ShareCommand {}
+    /**
+     * Applies actions in order. A recent action that ended a lease succeeds again if it is repeated.
+     *
+     * @param kafka whether Kafka's rules apply instead: the actions on one partition succeed or fail together, and
+     *     offsets below its start offset are ignored
+     */
+    record Settle(String group, String memberId, List<LeaseAction> actions, boolean kafka) implements ShareCommand {
+        public Settle(String group, String memberId, List<LeaseAction> actions) {
+            this(group, memberId, actions, false);
+        }
+    }
 
     /**
      * Changes settings, and creates the group if necessary.
      *
      * @param nonce as in {@link Heartbeat}
+     * @param kafka whether a new group gets Kafka's defaults, and is hidden from Kafka clients until it is used
      */
-    record Alter(String group, Map<String, String> changes, List<String> reset, String nonce) implements ShareCommand {}
+    record Alter(String group, Map<String, String> changes, List<String> reset, String nonce, boolean kafka)
+            implements ShareCommand {
+        public Alter(String group, Map<String, String> changes, List<String> reset, String nonce) {
+            this(group, changes, reset, nonce, false);
+        }
+    }
 
     record Describe(String group) implements ShareCommand {}
 
-    /** Deletes a group that has neither members nor leases. */
-    record Delete(String group) implements ShareCommand {}
+    /** Deletes a group that has neither members nor leases. In Kafka, the configs of a group outlast it. */
+    record Delete(String group, boolean keepsKafkaConfigs) implements ShareCommand {
+        public Delete(String group) {
+            this(group, false);
+        }
+    }
 
     /** Lists all groups of the coordinator. The group name is ignored. */
     record ListGroups(String group) implements ShareCommand {}

@@ -15,11 +15,18 @@ public sealed interface ShareEffect extends Effect {
     /** The offset of a scan that only looks up the start of the partition. */
     long EARLIEST = -2;
 
+    /** The offset of a scan that only looks up the first record since a time, or else the end of the partition. */
+    long BY_DURATION = -3;
+
+    /** The position of a cursor that takes its start from the settings at the first fetch. It is not scanned. */
+    long UNDECIDED = -4;
+
     /**
      * Reads a partition, and results in {@link ShareCommand.Scanned}.
      *
      * @param redrivenTopicId if not 0, the partition holds dead letters, and the group's from this topic are wanted
      * @param unattended whether no authorized request has asked for the messages, so only {@code ttl.ms} needs them
+     * @param sinceMillis the time for {@link #BY_DURATION}, since the epoch
      */
     record Scan(
             String group,
@@ -31,7 +38,9 @@ public sealed interface ShareEffect extends Effect {
             int recordsMax,
             long waitMillis,
             RunAs runAs,
-            boolean unattended)
+            boolean unattended,
+            boolean readCommitted,
+            long sinceMillis)
             implements ShareEffect {
         @Override
         public String tenant() {
@@ -102,6 +111,7 @@ public sealed interface ShareEffect extends Effect {
         ACKNOWLEDGED,
         RETRIED,
         DEAD_LETTERED,
+        DISCARDED,
         LOST,
         FILTER_FAILED
     }

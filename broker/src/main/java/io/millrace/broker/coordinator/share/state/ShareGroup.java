@@ -30,12 +30,11 @@ import java.util.stream.Collectors;
 final class ShareGroup {
     static final long UNUSED_MILLIS_MAX = 7 * 24 * 3_600_000L;
 
-    private static final long SESSION_MILLIS = 45_000;
     private static final long CHECK_INTERVAL_MILLIS = 5_000;
 
     private static final long POSTPONE_MILLIS = 1_000;
 
-    private record Session(String clientId, List<Long> topicIds, long untilMillis) {}
+    private record Session(String clientId, String host, List<Long> topicIds, long untilMillis) {}
 
     private record JoinKey(String group, String memberId) {}
 
@@ -74,9 +73,13 @@ final class ShareGroup {
                     acquire.topicIds(),
                     acquire.partitions(),
                     acquire.messagesMax(),
-                    acquire.bytesMax()));
+                    acquire.bytesMax(),
+                    acquire.sessionId()));
         } else if (command instanceof ShareCommand.Settle settle) {
-            return leases.settle(context.memberKey(settle.memberId()), settle.actions());
+            String member = context.memberKey(settle.memberId());
+            return settle.kafka()
+                    ? leases.settleByPartition(member, settle.actions())
+                    : leases.settle(member, settle.actions());
         } else if (command instanceof ShareCommand.Heartbeat heartbeat) {
             return heartbeat(heartbeat, isDeleted);
         } else if (command instanceof ShareCommand.Describe) {
@@ -104,7 +107,11 @@ final class ShareGroup {
             deadLetters.onFailed(failed);
         } else if (command instanceof ShareCommand.Leave leave) {
             members.remove(context.memberKey(leave.memberId()));
-            leases.leave(context.memberKey(leave.memberId()));
+            if (!leave.keepsLeases()) {
+                leases.leave(context.memberKey(leave.memberId()));
+            }
+        } else if (command instanceof ShareCommand.EndSession end) {
+            leases.endSession(context.memberKey(end.memberId()), end);
         } else if (command instanceof ShareCommand.ResolveDeadLetters resolve) {
             adoptIfWithoutConsumer();
             error = isDeleted.test(resolve.deadLetterTopicId()) ? error : scans.resolveDeadLetters(resolve);
@@ -133,14 +140,23 @@ final class ShareGroup {
             }
             topicIds.add(topic.id());
         }
-        members.put(memberId, new Session(heartbeat.clientId(), topicIds, context.nowMillis + SESSION_MILLIS));
+        members.put(
+                memberId,
+                new Session(
+                        heartbeat.clientId(),
+                        heartbeat.kafkaHost().orElse(""),
+                        topicIds,
+                        context.nowMillis + state.settings.sessionMillis()));
+        if (heartbeat.kafkaHost().isEmpty()) {
+            topicIds.forEach(scans::decideStart);
+        }
         boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
         if (!ready) {
             joining.add(memberId);
             context.deferral =
                     Optional.of(new Decision.Deferral(new JoinKey(state.name, memberId), LeaseManager.WAIT_MILLIS_MAX));
         }
-        return new ShareReply.Joined(ready, state.settings.leaseMillis());
+        return new ShareReply.Joined(ready, state.settings.heartbeatMillis());
     }
 
     /** Only a new member changes the host, or the members of one principal would cause a write with each heartbeat. */
@@ -198,8 +214,11 @@ final class ShareGroup {
         if (unused != (state.header.getUnusedSinceMillis() != 0)) {
             state.write(state.header.toBuilder().setUnusedSinceMillis(unused ? Math.max(1, context.nowMillis) : 0));
         }
-        chargeOwner();
+        if (!unused && state.header.getSettingsOnly()) {
+            state.write(state.header.toBuilder().clearSettingsOnly());
+        }
         deadLetters.startWrites();
+        chargeOwner();
         scans.startScans();
         charge(context.scans, scans.inFlightCount());
         leases.wakeWaiters();
@@ -209,7 +228,7 @@ final class ShareGroup {
                 joining.remove(memberId);
                 context.completions.add(new StateChange.Completion<>(
                         new JoinKey(state.name, memberId),
-                        new ShareReply.Joined(session != null, state.settings.leaseMillis())));
+                        new ShareReply.Joined(session != null, state.settings.heartbeatMillis())));
             }
         }
     }
@@ -251,7 +270,8 @@ final class ShareGroup {
     }
 
     ShareReply.GroupSummary summary() {
-        return new ShareReply.GroupSummary(state.name, members.size(), breaker.isOpen());
+        return new ShareReply.GroupSummary(
+                state.name, members.size(), breaker.isOpen(), state.header.getSettingsOnly());
     }
 
     private ShareReply describe(int brokerId) {
@@ -259,7 +279,11 @@ final class ShareGroup {
         state.index().leased().forEach(message -> leased.merge(message.delivery.getMemberId(), 1, Integer::sum));
         List<ShareReply.MemberSummary> summaries = new ArrayList<>();
         members.forEach((id, session) -> summaries.add(new ShareReply.MemberSummary(
-                ShareContext.memberIdOf(id), session.clientId(), session.topicIds(), leased.getOrDefault(id, 0))));
+                ShareContext.memberIdOf(id),
+                session.clientId(),
+                session.host(),
+                session.topicIds(),
+                leased.getOrDefault(id, 0))));
         Map<PartitionKey, List<TrackedMessage>> tracked =
                 state.messages.values().stream().collect(Collectors.groupingBy(TrackedMessage::partition));
         List<ShareReply.PartitionProgress> partitions = new ArrayList<>();
@@ -267,12 +291,19 @@ final class ShareGroup {
         state.cursors.forEach((key, cursor) -> {
             if (cursor.getDeadLetterTopicId() != 0) {
                 resolved.put(cursor.getDeadLetterTopicId(), cursor.getResolvedOffset());
-            } else {
+            } else if (cursor.getPosition() != ShareEffect.UNDECIDED) {
                 partitions.add(progress(cursor, tracked.getOrDefault(key, List.of())));
             }
         });
         return new ShareReply.Described(
-                state.settings.values(), breaker.isOpen(), summaries, partitions, resolved, brokerId);
+                state.settings.values(),
+                state.header.getOverridesMap().keySet(),
+                state.header.getSettingsOnly(),
+                breaker.isOpen(),
+                summaries,
+                partitions,
+                resolved,
+                brokerId);
     }
 
     private static ShareReply.PartitionProgress progress(StoredCursor cursor, List<TrackedMessage> tracked) {

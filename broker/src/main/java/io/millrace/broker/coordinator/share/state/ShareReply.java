@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** A share coordinator's reply to a {@link ShareCommand}. */
 public sealed interface ShareReply {
@@ -14,7 +15,7 @@ public sealed interface ShareReply {
     record Rejected(ApiError error) implements ShareReply {}
 
     /** @param ready whether the start offsets are fixed, so that the group receives all later records */
-    record Joined(boolean ready, int leaseMillis) implements ShareReply {}
+    record Joined(boolean ready, int heartbeatMillis) implements ShareReply {}
 
     /** @param deliveryCount the number of this delivery, starting at 1 */
     record Lease(MessageLocation location, int deliveryCount) {}
@@ -55,7 +56,7 @@ public sealed interface ShareReply {
     /** @param notLeased for each action, the offsets that the member does not hold */
     record Settled(List<List<Long>> notLeased) implements ShareReply {}
 
-    record MemberSummary(String memberId, String clientId, List<Long> topicIds, int leased) {}
+    record MemberSummary(String memberId, String clientId, String host, List<Long> topicIds, int leased) {}
 
     /**
      * The progress in one partition. Its backlog is {@code tracked}, plus the log from {@code scannedOffset} on.
@@ -75,11 +76,14 @@ public sealed interface ShareReply {
 
     /**
      * @param settings all settings, including defaults
+     * @param settingsOnly whether the group only holds the configs of a Kafka client
      * @param resolvedOffsets by the id of a dead-letter topic, the offset below which the group's dead letters were
      *     redriven or purged
      */
     record Described(
             Map<String, String> settings,
+            Set<String> overridden,
+            boolean settingsOnly,
             boolean paused,
             List<MemberSummary> members,
             List<PartitionProgress> partitions,
@@ -87,7 +91,7 @@ public sealed interface ShareReply {
             int coordinator)
             implements ShareReply {}
 
-    record GroupSummary(String group, int members, boolean paused) {}
+    record GroupSummary(String group, int members, boolean paused, boolean settingsOnly) {}
 
     record Listed(List<GroupSummary> groups) implements ShareReply {}
 
@@ -132,6 +136,8 @@ public sealed interface ShareReply {
             boolean paused,
             boolean scanned,
             String filter,
+            boolean readCommitted,
+            boolean discards,
             long deadLettered,
             RedriveProgress redrive,
             Optional<UnfinishedMessage> message) {}

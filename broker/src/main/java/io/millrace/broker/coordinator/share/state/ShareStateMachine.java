@@ -9,6 +9,7 @@ import io.millrace.broker.coordinator.runtime.Effect;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.ClusterMetadata;
+import java.util.Comparator;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
@@ -99,8 +100,8 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         ShareGroup group = groups.get(command.group());
         if (group == null) {
             return create(command);
-        } else if (command instanceof ShareCommand.Delete) {
-            return delete(group);
+        } else if (command instanceof ShareCommand.Delete delete) {
+            return delete.keepsKafkaConfigs() ? deleteExceptKafkaConfigs(group) : delete(group);
         } else if (group.state.damaged) {
             return new ShareReply.Rejected(new ApiError.CoordinatorUnavailable(
                     "the stored state of the share group is damaged; delete it with `millrace queue delete`"));
@@ -121,8 +122,18 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
             nonce = imported.nonce();
             header.putAllOverrides(new TreeMap<>(imported.state().settings()));
         }
+        if (command instanceof ShareCommand.Alter alter && alter.kafka()) {
+            nonce = alter.changes().isEmpty() ? null : nonce;
+            header.putAllOverrides(ShareSettings.KAFKA).setSettingsOnly(true);
+        } else if (command instanceof ShareCommand.Heartbeat join
+                && join.kafkaHost().isPresent()) {
+            header.putAllOverrides(ShareSettings.KAFKA);
+        }
         if (nonce == null || name.isEmpty()) {
             return new ShareReply.Rejected(new ApiError.UnknownGroup(name));
+        }
+        if (context.groups.available(context.caller) <= 0) {
+            evictSettings();
         }
         Optional<ApiError> full =
                 context.groups.check(context.caller, 1, new ApiError.TooManyGroups(name, context.limits.groupsMax()));
@@ -134,6 +145,31 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         header.setOwner(context.caller.principal()).setOwnerExempt(context.caller.exempt());
         group.state.write(header.setWriter("share/" + nonce + "/" + context.nowMillis));
         return dispatch(command);
+    }
+
+    /** Deletes the caller's oldest unused configs. A Kafka client has no other way to free their capacity. */
+    private void evictSettings() {
+        groups.values().stream()
+                .filter(it ->
+                        it.state.header.getSettingsOnly() && it.state.owner().equals(context.caller))
+                .min(Comparator.comparingLong(it -> it.state.header.getUnusedSinceMillis()))
+                .ifPresent(this::delete);
+    }
+
+    private ShareReply deleteExceptKafkaConfigs(ShareGroup group) {
+        ShareReply reply = delete(group);
+        StoredShareGroup header = group.state.header;
+        if (reply instanceof ShareReply.Done
+                && !group.state.damaged
+                && group.state.settings.kafkaDefaults()
+                && !header.getOverridesMap().equals(ShareSettings.KAFKA)) {
+            ShareGroup configs = new ShareGroup(group.state.name, context);
+            groups.put(group.state.name, configs);
+            configs.state.write(
+                    header.toBuilder().clearPaused().clearUnusedSinceMillis().setSettingsOnly(true));
+            configs.advance();
+        }
+        return reply;
     }
 
     private ShareReply delete(ShareGroup group) {

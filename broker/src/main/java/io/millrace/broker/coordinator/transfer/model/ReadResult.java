@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.transfer.model;
 
+import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.StoredRecord;
@@ -9,13 +10,19 @@ import java.util.List;
  * The result of an internal read.
  *
  * @param records in offset order; they do not keep their batches in memory
+ * @param stamps for each record, the stamp of its batch
  * @param nextOffset where to continue. A requested offset below it that has no record here is deleted, aborted or a
  *     transaction marker.
  * @param endOffset the last stable offset
  * @param topicDeleted if true, there are no records and the offsets have no meaning
  */
 public record ReadResult(
-        List<StoredRecord> records, long nextOffset, long logStartOffset, long endOffset, boolean topicDeleted) {
+        List<StoredRecord> records,
+        List<BatchStamp> stamps,
+        long nextOffset,
+        long logStartOffset,
+        long endOffset,
+        boolean topicDeleted) {
     public ReadResult {
         records = List.copyOf(records);
     }

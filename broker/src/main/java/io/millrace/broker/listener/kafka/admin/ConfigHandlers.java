@@ -261,15 +261,14 @@ final class ConfigHandlers {
     }
 
     private CompletionStage<Void> alterGroup(Alteration alteration, boolean validateOnly, RequestContext context) {
-        if (validateOnly || !alteration.incremental()) {
-            throw new Refusal(
-                    Errors.INVALID_REQUEST, "Group configs require IncrementalAlterConfigs without validate_only.");
-        }
         ConfigChange change = new ConfigChange();
         for (Operation one : alteration.operations()) {
-            change.add(GroupConfigs.settingName(one.name()), one.type(), one.value(), name -> Optional.empty());
+            change.add(one.name(), one.type(), one.value(), name -> Optional.empty());
         }
-        return groups.alter(alteration.name(), change, context);
+        if (!alteration.incremental()) {
+            change.resetOthers(GroupConfigs.names());
+        }
+        return groups.alter(alteration.name(), change, validateOnly, context);
     }
 
     private CompletionStage<DescribeBrokerConfigResponse> describeBroker(RequestContext context) {

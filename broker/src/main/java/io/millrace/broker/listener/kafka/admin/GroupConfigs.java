@@ -2,26 +2,36 @@ package io.millrace.broker.listener.kafka.admin;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.share.ShareAdminApi;
+import io.millrace.broker.api.share.KafkaShareAdminApi;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
-import io.millrace.protocol.v1.AlterShareGroupRequest;
-import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigType;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /** The settings of share groups as Kafka's group configs. A setting that Kafka also has is shown under Kafka's name. */
 final class GroupConfigs {
-    private static final String ISOLATION_LEVEL = "share.isolation.level";
-    private static final Map<String, String> KAFKA_NAMES =
-            Map.of("auto.offset.reset", "share.auto.offset.reset", "lease.ms", "share.record.lock.duration.ms");
+    /** One more than the setting {@code max.retries}. */
+    private static final String DELIVERY_LIMIT = "share.delivery.count.limit";
+
+    private static final Map<String, String> KAFKA_NAMES = Map.of(
+            "auto.offset.reset", "share.auto.offset.reset",
+            "heartbeat.interval.ms", "share.heartbeat.interval.ms",
+            "isolation.level", "share.isolation.level",
+            "lease.ms", "share.record.lock.duration.ms",
+            "lease.renewable", "share.renew.acknowledge.enable",
+            "max.retries", DELIVERY_LIMIT,
+            "partition.max.leases", "share.partition.max.record.locks",
+            "session.timeout.ms", "share.session.timeout.ms");
 
     private final Apis apis;
 
@@ -29,8 +39,15 @@ final class GroupConfigs {
         this.apis = apis;
     }
 
+    /** Returns the names of the configs. They omit {@code defaults}, so that AlterConfigs does not reset it. */
+    static Stream<String> names() {
+        return KafkaShareAdminApi.DEFAULTS.keySet().stream()
+                .filter(setting -> !setting.equals("defaults"))
+                .map(setting -> KAFKA_NAMES.getOrDefault(setting, setting));
+    }
+
     /** Returns the name of the setting that a config stands for. */
-    static String settingName(String config) {
+    private static String settingName(String config) {
         return KAFKA_NAMES.entrySet().stream()
                 .filter(names -> names.getValue().equals(config))
                 .map(Map.Entry::getKey)
@@ -38,51 +55,55 @@ final class GroupConfigs {
                 .orElse(config);
     }
 
-    /** Returns no configs if there is no such share group, because tools also ask for those of consumer groups. */
+    /** Omits the settings that Kafka lacks, unless they are set. */
     CompletionStage<List<DescribeConfigsResourceResult>> describe(String group, RequestContext caller) {
-        return apis.queues()
-                .admin()
-                .describeShareGroup(
-                        DescribeShareGroupRequest.newBuilder().setGroup(group).build(), caller)
-                .thenApply(found -> found.getSettingsMap().entrySet().stream()
-                        .map(setting -> config(setting.getKey(), setting.getValue()))
-                        .toList())
-                .exceptionallyCompose(thrown -> KafkaErrors.isUnknownGroup(thrown)
-                        ? CompletableFuture.completedFuture(List.of())
-                        : CompletableFuture.failedFuture(thrown));
+        return apis.queues().admin().forKafka().settings(group, caller).thenApply(found -> names().filter(name ->
+                        KAFKA_NAMES.containsValue(name) || found.overridden().contains(name))
+                .map(name -> config(name, found))
+                .toList());
     }
 
-    private static DescribeConfigsResourceResult config(String setting, String value) {
-        boolean isDefault = value.equals(ShareAdminApi.DEFAULT_SETTINGS.get(setting));
+    private static DescribeConfigsResourceResult config(String name, KafkaShareAdminApi.GroupSettings settings) {
+        String setting = settingName(name);
+        String value = settings.values().getOrDefault(setting, "");
+        ConfigType type = value.matches("true|false")
+                ? ConfigType.BOOLEAN
+                : value.matches("[0-9]+") ? ConfigType.INT : ConfigType.STRING;
         return ConfigHandlers.config(
-                KAFKA_NAMES.getOrDefault(setting, setting),
-                value,
-                isDefault ? ConfigSource.DEFAULT_CONFIG : ConfigSource.GROUP_CONFIG,
-                ConfigType.STRING);
+                name,
+                name.equals(DELIVERY_LIMIT) ? String.valueOf(Integer.parseInt(value) + 1) : value,
+                settings.overridden().contains(setting) ? ConfigSource.GROUP_CONFIG : ConfigSource.DEFAULT_CONFIG,
+                KAFKA_NAMES.containsKey(setting) ? type : ConfigType.STRING);
     }
 
-    /** Applies a change whose names come from {@link #settingName}. */
-    CompletionStage<Void> alter(String group, ConfigChange change, RequestContext caller) {
-        if (!change.set().getOrDefault(ISOLATION_LEVEL, "read_committed").equals("read_committed")) {
-            throw new Refusal(Errors.INVALID_CONFIG, ISOLATION_LEVEL + " must be read_committed.");
+    CompletionStage<Void> alter(String group, ConfigChange change, boolean validateOnly, RequestContext caller) {
+        Map<String, String> set = new TreeMap<>();
+        change.set().forEach((name, value) -> set.put(settingName(name), settingValue(name, value.strip())));
+        List<String> reset = change.reset().stream()
+                .map(GroupConfigs::settingName)
+                .filter(KafkaShareAdminApi.DEFAULTS::containsKey)
+                .toList();
+        return CompletableFuture.completedFuture(apis.queues().admin().forKafka())
+                .thenCompose(admin -> admin.alter(group, set, reset, validateOnly, caller))
+                .exceptionallyCompose(thrown -> KafkaErrors.isUnknownGroup(thrown)
+                        ? CompletableFuture.completedFuture(null)
+                        : CompletableFuture.failedFuture(asInvalidConfig(thrown)));
+    }
+
+    private static String settingValue(String name, String value) {
+        if (!name.equals(DELIVERY_LIMIT)) {
+            return value;
+        } else if (!value.matches("[1-9][0-9]{0,5}")) {
+            throw new Refusal(Errors.INVALID_CONFIG, name + " must be a whole number from 1 to 999999.");
         }
-        AlterShareGroupRequest request = AlterShareGroupRequest.newBuilder()
-                .setGroup(group)
-                .putAllSettings(change.set())
-                .removeSettings(ISOLATION_LEVEL)
-                .addAllReset(change.reset().stream()
-                        .filter(name -> !name.equals(ISOLATION_LEVEL))
-                        .toList())
-                .build();
-        return CompletableFuture.completedFuture(apis.queues().admin())
-                .thenCompose(admin -> admin.alterShareGroup(request, caller))
-                .thenAccept(done -> {})
-                .exceptionallyCompose(thrown -> CompletableFuture.failedFuture(asInvalidConfig(thrown)));
+        return String.valueOf(Integer.parseInt(value) - 1);
     }
 
     private static Throwable asInvalidConfig(Throwable thrown) {
         return ApiException.unwrap(thrown) instanceof ApiException failure
                         && KafkaErrors.of(failure.error()) == Errors.INVALID_REQUEST
+                        && !(failure.error() instanceof ApiError.InvalidRequest invalid
+                                && invalid.field().equals("group"))
                 ? new Refusal(Errors.INVALID_CONFIG, KafkaErrors.message(failure.error()))
                 : thrown;
     }

@@ -17,10 +17,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.DeleteGroupRequest;
-import io.millrace.protocol.v1.DeleteShareGroupRequest;
 import io.millrace.protocol.v1.DescribeGroupRequest;
-import io.millrace.protocol.v1.DescribeShareGroupRequest;
-import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData.DeletableGroupResult;
@@ -169,19 +166,16 @@ final class GroupAdminHandlers {
                                 : code(error)));
     }
 
-    /** Every broker lists all share groups. Older clients would show duplicates, so a request must name the type. */
     private CompletionStage<Stream<ListedGroup>> listShareGroups(ListGroupsRequestData data, RequestContext caller) {
-        if (data.typesFilter().stream().noneMatch(SHARE_TYPE::equalsIgnoreCase)) {
+        if (!filter(data.typesFilter()).test(SHARE_TYPE)) {
             return CompletableFuture.completedFuture(Stream.empty());
         }
-        return apis.queues()
-                .admin()
-                .listShareGroups(ListShareGroupsRequest.getDefaultInstance(), caller)
-                .thenApply(all -> all.getGroupsList().stream().map(group -> new ListedGroup()
-                        .setGroupId(group.getGroup())
+        return apis.queues().admin().forKafka().listLocal(caller).thenApply(all -> all.entrySet().stream()
+                .map(group -> new ListedGroup()
+                        .setGroupId(group.getKey())
                         .setProtocolType(SHARE_TYPE)
                         .setGroupType(SHARE_TYPE)
-                        .setGroupState(GroupCalls.shareGroupState(group.getMembers()))));
+                        .setGroupState(GroupCalls.shareGroupState(group.getValue()))));
     }
 
     private static Predicate<String> filter(List<String> accepted) {
@@ -217,9 +211,8 @@ final class GroupAdminHandlers {
     /** Deletes a consumer group or a share group. The request names no type, so it fails if both exist. */
     private CompletionStage<Void> deleteGroup(String group, RequestContext caller) {
         apis.access().require(caller, Operation.DELETE, Resource.group(group));
-        var describe = DescribeShareGroupRequest.newBuilder().setGroup(group).build();
         var delete = DeleteGroupRequest.newBuilder().setGroup(group).build();
-        return exists(apis.queues().admin().describeShareGroup(describe, caller))
+        return exists(apis.queues().admin().forKafka().describe(group, caller))
                 .thenCompose(isShareGroup -> isShareGroup
                         ? deleteShareGroup(group, caller)
                         : apis.groups().deleteGroup(delete, caller).thenAccept(done -> {}));
@@ -227,13 +220,12 @@ final class GroupAdminHandlers {
 
     private CompletionStage<Void> deleteShareGroup(String group, RequestContext caller) {
         var describe = DescribeGroupRequest.newBuilder().setGroup(group).build();
-        var delete = DeleteShareGroupRequest.newBuilder().setGroup(group).build();
         return exists(apis.groups().describeGroup(describe, caller)).thenCompose(isAmbiguous -> {
             if (isAmbiguous) {
                 throw new ApiError.InvalidRequest("group", "names both a consumer group and a share group")
                         .asException();
             }
-            return apis.queues().admin().deleteShareGroup(delete, caller).thenAccept(done -> {});
+            return apis.queues().admin().forKafka().delete(group, caller);
         });
     }
 

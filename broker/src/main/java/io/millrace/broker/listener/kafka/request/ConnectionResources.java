@@ -67,8 +67,9 @@ public final class ConnectionResources {
         }
     }
 
-    /** Closes the write context. Call it after the last request has completed. */
+    /** Closes the write context and the state. Call it after the last request has completed. */
     public synchronized void closeWrites() {
+        state.close();
         if (writes != null) {
             writes.close();
         }

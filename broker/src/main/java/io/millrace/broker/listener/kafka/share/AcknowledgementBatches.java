@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /** The acknowledgements of one request, as offsets by partition and action. Not thread-safe. */
@@ -25,30 +26,40 @@ final class AcknowledgementBatches {
 
     private final Map<SessionPartition, Map<Settlement.Action, Settlement.Builder>> settlements = new LinkedHashMap<>();
     private final Map<SessionPartition, Long> lastOffsets = new HashMap<>();
+    private final Map<SessionPartition, String> problems = new HashMap<>();
+    private final int typeMax;
     private int offsets;
 
+    /** @param renews whether the request has announced renewals */
+    AcknowledgementBatches(boolean renews) {
+        this.typeMax = renews ? 4 : 3;
+    }
+
     /**
-     * Adds a batch.
+     * Adds a batch, or records the {@link #problem} of its partition.
      *
      * @param types one type for all offsets, or one for each
-     * @throws io.millrace.broker.error.ApiException INVALID_REQUEST if the batch is malformed or exceeds the limit
      */
     void add(SessionPartition partition, long firstOffset, long lastOffset, List<Byte> types) {
-        require(
-                firstOffset > lastOffsets.getOrDefault(partition, -1L) && lastOffset >= firstOffset,
-                "must have ascending offsets that are not negative");
-        require(lastOffset - firstOffset < OFFSETS_MAX - offsets, "must have at most " + OFFSETS_MAX + " offsets");
-        int count = (int) (lastOffset - firstOffset) + 1;
-        require(types.size() == 1 || types.size() == count, "must have one type, or one for each offset");
-        offsets += count;
-        lastOffsets.put(partition, lastOffset);
         var byAction = settlements.computeIfAbsent(partition, absent -> new EnumMap<>(Settlement.Action.class));
-        for (int i = 0; i < count; i++) {
-            byte type = types.get(types.size() == 1 ? 0 : i);
-            require(type >= 0 && type < ACTIONS.size(), "must have types from 0 to 4");
-            byAction.computeIfAbsent(
-                            ACTIONS.get(type), action -> Settlement.newBuilder().setAction(action))
-                    .addOffsets(firstOffset + i);
+        int count = (int) (lastOffset - firstOffset) + 1;
+        if (firstOffset <= lastOffsets.getOrDefault(partition, -1L) || lastOffset < firstOffset) {
+            problems.put(partition, "must have ascending offsets that are not negative");
+        } else if (lastOffset - firstOffset >= OFFSETS_MAX - offsets) {
+            problems.put(partition, "must have at most " + OFFSETS_MAX + " offsets");
+        } else if (types.size() != 1 && types.size() != count) {
+            problems.put(partition, "must have one type, or one for each offset");
+        } else if (types.stream().anyMatch(type -> type < 0 || type > typeMax)) {
+            problems.put(partition, "must have types from 0 to " + typeMax);
+        } else {
+            offsets += count;
+            lastOffsets.put(partition, lastOffset);
+            for (int i = 0; i < count; i++) {
+                byte type = types.get(types.size() == 1 ? 0 : i);
+                byAction.computeIfAbsent(ACTIONS.get(type), action -> Settlement.newBuilder()
+                                .setAction(action))
+                        .addOffsets(firstOffset + i);
+            }
         }
     }
 
@@ -67,9 +78,9 @@ final class AcknowledgementBatches {
                 .toList();
     }
 
-    private static void require(boolean valid, String rule) {
-        if (!valid) {
-            throw new ApiError.InvalidRequest("acknowledgement_batches", rule).asException();
-        }
+    /** Returns why the partition's batches must not be applied. */
+    Optional<ApiError> problem(SessionPartition partition) {
+        return Optional.ofNullable(problems.get(partition))
+                .map(rule -> new ApiError.InvalidRequest("acknowledgement_batches", rule));
     }
 }

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka.share;
 import io.millrace.broker.api.share.Delivery;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.BatchStamp;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
@@ -19,9 +20,11 @@ import java.util.List;
  * redrives select single records, so each run of consecutive offsets with one delivery count becomes a new batch.
  */
 final class LeasedRecordEncoder {
-    private record Leased(StoredRecord record, int deliveryCount) {
+    private record Leased(StoredRecord record, int deliveryCount, BatchStamp stamp) {
         boolean follows(Leased previous) {
-            return record.offset() == previous.record.offset() + 1 && deliveryCount == previous.deliveryCount;
+            return record.offset() == previous.record.offset() + 1
+                    && deliveryCount == previous.deliveryCount
+                    && stamp.equals(previous.stamp);
         }
     }
 
@@ -33,7 +36,9 @@ final class LeasedRecordEncoder {
         for (Delivery delivery : deliveries) {
             for (int i = 0; i < delivery.records().size(); i++) {
                 all.add(new Leased(
-                        delivery.records().get(i), delivery.deliveryCounts().get(i)));
+                        delivery.records().get(i),
+                        delivery.deliveryCounts().get(i),
+                        delivery.stamps().get(i)));
             }
         }
         all.sort(Comparator.comparingLong(leased -> leased.record().offset()));
@@ -42,7 +47,8 @@ final class LeasedRecordEncoder {
         for (int end = 1; end <= all.size(); end++) {
             if (end == all.size() || !all.get(end).follows(all.get(end - 1))) {
                 batches.add(batch(
-                        all.subList(start, end).stream().map(Leased::record).toList()));
+                        all.subList(start, end).stream().map(Leased::record).toList(),
+                        all.get(start).stamp()));
                 result.acquiredRecords()
                         .add(new AcquiredRecords()
                                 .setFirstOffset(all.get(start).record().offset())
@@ -55,7 +61,7 @@ final class LeasedRecordEncoder {
         result.setRecords(new RecordChunks(batches));
     }
 
-    private static ByteBuffer batch(List<StoredRecord> run) {
+    private static ByteBuffer batch(List<StoredRecord> run, BatchStamp stamp) {
         // A batch header per record is more than its offset and timestamp deltas can take.
         int bytesMax = Math.toIntExact(run.stream()
                 .mapToLong(record -> RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers()))
@@ -70,7 +76,8 @@ final class LeasedRecordEncoder {
         Bytes batch = builder.build();
         int from = batch.unsafeOffset();
         RecordBatches.assignOffsets(
-                batch.unsafeArray(), from, from + batch.size(), run.get(0).offset(), RecordBatch.NO_LEADER_EPOCH);
+                batch.unsafeArray(), from, from + batch.size(), run.get(0).offset(), stamp.leaderEpoch());
+        stamp.appendTimeMillis().ifPresent(RecordBatch.at(batch, 0)::setLogAppendTime);
         return ByteBuffer.wrap(batch.unsafeArray(), from, batch.size());
     }
 }

@@ -4,15 +4,17 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.metadata.MetadataApi;
 import io.millrace.broker.api.request.NamedPartition;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.share.KafkaShareAdminApi;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData.DescribeShareGroupOffsetsRequestGroup;
 import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsResponseData;
@@ -23,6 +25,7 @@ import io.millrace.shaded.kafka.common.message.ShareGroupDescribeRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupDescribeResponseData;
 import io.millrace.shaded.kafka.common.message.ShareGroupDescribeResponseData.DescribedGroup;
 import io.millrace.shaded.kafka.common.message.ShareGroupDescribeResponseData.TopicPartitions;
+import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -32,6 +35,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
 /** The handlers of ShareGroupDescribe and DescribeShareGroupOffsets. A repeated group is described once. */
 final class ShareDescribeHandlers {
@@ -58,7 +62,9 @@ final class ShareDescribeHandlers {
                 .thenApply(new ShareGroupDescribeResponseData()::setGroups);
     }
 
-    private DescribedGroup described(ShareGroupDescription group, boolean withOperations, KafkaRequest request) {
+    private DescribedGroup described(
+            KafkaShareAdminApi.FoundGroup found, boolean withOperations, KafkaRequest request) {
+        ShareGroupDescription group = found.description();
         DescribedGroup result = new DescribedGroup()
                 .setGroupId(group.getGroup())
                 .setGroupState(GroupCalls.shareGroupState(group.getMembersCount()))
@@ -71,6 +77,7 @@ final class ShareDescribeHandlers {
                     .setMemberId(member.getMemberId())
                     .setMemberEpoch(ShareHeartbeatHandler.MEMBER_EPOCH)
                     .setClientId(member.getClientId())
+                    .setClientHost(found.hosts().getOrDefault(member.getMemberId(), ""))
                     .setSubscribedTopicNames(member.getTopicsList());
             for (String topic : member.getTopicsList()) {
                 topics.computeIfAbsent(topic, name -> allPartitions(name, request.context()))
@@ -102,15 +109,18 @@ final class ShareDescribeHandlers {
                         (wanted, caller) -> KafkaCalls.call(
                                 request,
                                 () -> find(wanted.groupId(), caller),
-                                group -> offsetsOf(group, wanted, caller),
-                                error -> new DescribeShareGroupOffsetsResponseGroup()
-                                        .setGroupId(wanted.groupId())
-                                        .setErrorCode(GroupCalls.code(error))
-                                        .setErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)))))
+                                group -> offsetsOf(group.description(), wanted, caller),
+                                error -> error instanceof ApiError.UnknownGroup
+                                        ? offsetsOf(ShareGroupDescription.getDefaultInstance(), wanted, caller)
+                                        : new DescribeShareGroupOffsetsResponseGroup()
+                                                .setGroupId(wanted.groupId())
+                                                .setErrorCode(GroupCalls.code(error))
+                                                .setErrorMessage(
+                                                        request.entryMessage(() -> KafkaErrors.message(error)))))
                 .thenApply(new DescribeShareGroupOffsetsResponseData()::setGroups);
     }
 
-    /** Omits the partitions in which the group has no offset. */
+    /** Returns -1 for a named partition in which the group has no offset. */
     private DescribeShareGroupOffsetsResponseGroup offsetsOf(
             ShareGroupDescription group, DescribeShareGroupOffsetsRequestGroup wanted, RequestContext caller) {
         Set<NamedPartition> named = new HashSet<>();
@@ -120,29 +130,33 @@ final class ShareDescribeHandlers {
         }
         Map<String, List<DescribeShareGroupOffsetsResponsePartition>> byTopic = new TreeMap<>();
         for (ShareGroupPartition one : group.getPartitionsList()) {
-            if (wanted.topics() == null || named.contains(new NamedPartition(one.getTopic(), one.getPartition()))) {
+            if (wanted.topics() == null || named.remove(new NamedPartition(one.getTopic(), one.getPartition()))) {
                 byTopic.computeIfAbsent(one.getTopic(), absent -> new ArrayList<>())
                         .add(new DescribeShareGroupOffsetsResponsePartition()
                                 .setPartitionIndex(one.getPartition())
                                 .setStartOffset(one.getStartOffset())
-                                .setLeaderEpoch(-1)
                                 .setLag(one.getBacklog()));
             }
         }
+        Predicate<String> visible = apis.access().visibleTopics(caller);
+        named.forEach(one -> byTopic.computeIfAbsent(one.topic(), absent -> new ArrayList<>())
+                .add(new DescribeShareGroupOffsetsResponsePartition()
+                        .setPartitionIndex(one.partition())
+                        .setStartOffset(-1)
+                        .setErrorCode(visible.test(one.topic()) ? 0 : Errors.TOPIC_AUTHORIZATION_FAILED.code())));
         var result = new DescribeShareGroupOffsetsResponseGroup().setGroupId(wanted.groupId());
-        byTopic.forEach(
-                (name, partitions) -> apis.metadata().topic(name, caller).ifPresent(topic -> result.topics()
-                        .add(new DescribeShareGroupOffsetsResponseTopic()
-                                .setTopicName(name)
-                                .setTopicId(ids.toUuid(topic.id()))
-                                .setPartitions(partitions))));
+        byTopic.forEach((name, partitions) -> result.topics()
+                .add(new DescribeShareGroupOffsetsResponseTopic()
+                        .setTopicName(name)
+                        .setTopicId(apis.metadata()
+                                .topic(name, caller)
+                                .map(topic -> ids.toUuid(topic.id()))
+                                .orElse(Uuid.ZERO_UUID))
+                        .setPartitions(partitions)));
         return result;
     }
 
-    private CompletionStage<ShareGroupDescription> find(String group, RequestContext caller) {
-        return apis.queues()
-                .admin()
-                .describeShareGroup(
-                        DescribeShareGroupRequest.newBuilder().setGroup(group).build(), caller);
+    private CompletionStage<KafkaShareAdminApi.FoundGroup> find(String group, RequestContext caller) {
+        return apis.queues().admin().forKafka().describe(group, caller);
     }
 }

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.share.AcquireLimits;
 import io.millrace.broker.api.share.Delivery;
 import io.millrace.broker.api.share.ShareSubscriber;
@@ -10,8 +11,6 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
@@ -29,11 +28,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -49,38 +48,49 @@ final class ShareFetchHandlers {
     /** The Java client repeats a failed fetch without a backoff, so the response waits instead. */
     private static final int FAILURE_DELAY_MILLIS = 100;
 
+    /** A stopping broker finishes its fetches, so they do not wait longer than this. */
+    private static final int WAIT_MILLIS_MAX = 2_000;
+
+    /** The coordinator ends a wait without leases, and another member may then be faster. */
+    private static final int ATTEMPTS_MAX = 3;
+
     private final Apis apis;
+    private final ShareSessionCache sessions;
     private final TopicIds ids;
 
     ShareFetchHandlers(Apis apis) {
         this.apis = apis;
+        this.sessions = new ShareSessionCache(apis.queues().shares());
         this.ids = new TopicIds(apis.clusterId());
     }
 
     CompletionStage<ShareFetchResponseData> fetch(ShareFetchRequestData data, KafkaRequest request) {
-        if (data.shareSessionEpoch() == ShareSession.OPEN_EPOCH) {
-            if (data.groupId() == null || data.memberId() == null) {
-                throw new ApiError.InvalidRequest("member_id", "and group_id must not be null").asException();
-            }
-            apis.access().require(request.context(), Operation.READ, Resource.group(data.groupId()));
-            request.connectionState().put(new ShareSession(data.groupId(), data.memberId()));
+        if (data.shareSessionEpoch() == ShareSession.OPEN_EPOCH
+                && data.topics().stream()
+                        .flatMap(topic -> topic.partitions().stream())
+                        .anyMatch(one -> !one.acknowledgementBatches().isEmpty())) {
+            throw new ApiError.InvalidRequest("acknowledgement_batches", "must be empty in epoch 0").asException();
         }
         return inSession(
                 data.groupId(),
                 data.memberId(),
                 data.shareSessionEpoch(),
                 request,
-                exchange -> exchange.fetch(data),
+                session -> new SessionExchange(session, request, data.isRenewAck()).fetch(data),
                 error -> new ShareFetchResponseData().setErrorCode(error.code()));
     }
 
     CompletionStage<ShareAcknowledgeResponseData> acknowledge(ShareAcknowledgeRequestData data, KafkaRequest request) {
+        if (data.shareSessionEpoch() == ShareSession.OPEN_EPOCH) {
+            return CompletableFuture.completedFuture(
+                    new ShareAcknowledgeResponseData().setErrorCode(Errors.INVALID_SHARE_SESSION_EPOCH.code()));
+        }
         return inSession(
                 data.groupId(),
                 data.memberId(),
                 data.shareSessionEpoch(),
                 request,
-                exchange -> exchange.acknowledge(data),
+                session -> new SessionExchange(session, request, data.isRenewAck()).acknowledge(data),
                 error -> new ShareAcknowledgeResponseData().setErrorCode(error.code()));
     }
 
@@ -89,28 +99,36 @@ final class ShareFetchHandlers {
             @Nullable String memberId,
             int epoch,
             KafkaRequest request,
-            Function<SessionExchange, CompletionStage<R>> handler,
+            Function<ShareSession, CompletionStage<R>> handler,
             Function<Errors, R> onError) {
-        ShareSession session = request.connectionState().get(ShareSession.class);
-        Errors error = session == null ? Errors.SHARE_SESSION_NOT_FOUND : session.advance(group, memberId, epoch);
+        if (group == null || memberId == null) {
+            throw new ApiError.InvalidRequest("member_id", "and group_id must not be null").asException();
+        }
+        RequestContext caller = request.context();
+        apis.queues().shares().requireMember(group, memberId, caller);
+        ShareSession session = epoch == ShareSession.OPEN_EPOCH
+                ? sessions.open(group, memberId, request)
+                : sessions.find(group, memberId, caller);
+        Errors error = session == null ? Errors.SHARE_SESSION_NOT_FOUND : session.advance(epoch);
         if (session == null || error != Errors.NONE) {
             return CompletableFuture.completedFuture(onError.apply(error));
         }
-        if (epoch == ShareSession.CLOSE_EPOCH) {
-            request.connectionState().remove(ShareSession.class);
-        }
-        apis.access().require(request.context(), Operation.READ, Resource.group(session.group));
-        return handler.apply(new SessionExchange(session, request));
+        CompletionStage<R> handled = handler.apply(session);
+        return epoch == ShareSession.CLOSE_EPOCH
+                ? handled.thenCompose(
+                        response -> sessions.end(session, false, caller).thenApply(done -> response))
+                : handled;
     }
 
     /** One request of a session and its results. Its steps run one after another. */
     private final class SessionExchange {
         private final ShareSession session;
         private final KafkaRequest request;
-        private final AcknowledgementBatches acknowledgements = new AcknowledgementBatches();
+        private final AcknowledgementBatches acknowledgements;
         private final Map<Uuid, Map<Integer, PartitionData>> results = new LinkedHashMap<>();
 
-        SessionExchange(ShareSession session, KafkaRequest request) {
+        SessionExchange(ShareSession session, KafkaRequest request, boolean renews) {
+            this.acknowledgements = new AcknowledgementBatches(renews);
             this.session = session;
             this.request = request;
         }
@@ -122,7 +140,8 @@ final class ShareFetchHandlers {
             data.forgottenTopicsData().forEach(topic -> topic.partitions()
                     .forEach(number -> session.partitions.remove(new SessionPartition(topic.topicId(), number))));
             if (session.partitions.size() > ShareSession.PARTITIONS_MAX) {
-                request.connectionState().remove(ShareSession.class);
+                session.partitions.clear();
+                var unused = sessions.end(session, true, request.context());
                 throw new ApiError.InvalidRequest(
                                 "topics",
                                 "must have at most " + ShareSession.PARTITIONS_MAX + " partitions in a session")
@@ -139,7 +158,10 @@ final class ShareFetchHandlers {
             }
             boolean wantsRecords =
                     data.shareSessionEpoch() != ShareSession.CLOSE_EPOCH && !data.isRenewAck() && data.maxRecords() > 0;
-            CompletionStage<Void> done = wantsRecords ? settle().thenCompose(settled -> acquire(data)) : settle();
+            CompletionStage<Void> done = wantsRecords
+                    ? settle().thenCompose(
+                                    settled -> acquire(data, Math.min(data.maxWaitMs(), WAIT_MILLIS_MAX), ATTEMPTS_MAX))
+                    : settle();
             return done.thenApply(unused -> {
                 var response = new ShareFetchResponseData().setAcquisitionLockTimeoutMs(session.leaseMillis);
                 results.forEach((topicId, partitions) -> response.responses()
@@ -178,22 +200,24 @@ final class ShareFetchHandlers {
             List<PartitionData> owners = new ArrayList<>();
             for (SessionPartition partition : acknowledgements.partitions()) {
                 PartitionData result = result(partition);
-                resolve(partition)
-                        .ifPresentOrElse(
-                                target -> acknowledgements
-                                        .settlements(partition, target)
-                                        .forEach(settlement -> {
-                                            settlements.add(settlement);
-                                            owners.add(result);
-                                        }),
-                                () -> result.setAcknowledgeErrorCode(Errors.UNKNOWN_TOPIC_ID.code()));
+                Optional<SharedPartition> target =
+                        resolve(partition, error -> result.setAcknowledgeErrorCode(error.code()));
+                Optional<ApiError> problem = acknowledgements.problem(partition);
+                if (problem.isPresent()) {
+                    notSettled(result, problem.get());
+                } else if (target.isPresent()) {
+                    for (Settlement settlement : acknowledgements.settlements(partition, target.get())) {
+                        settlements.add(settlement);
+                        owners.add(result);
+                    }
+                }
             }
             if (settlements.isEmpty()) {
                 return CompletableFuture.completedFuture(null);
             }
             return CompletableFuture.completedFuture(apis.queues().shares())
-                    .thenCompose(
-                            shares -> shares.settle(session.group, session.memberId, settlements, request.context()))
+                    .thenCompose(shares ->
+                            shares.settle(session.group, session.memberId, settlements, true, request.context()))
                     .thenAccept(errors -> errors.forEach(one -> notSettled(owners.get(one.index()), one.error())))
                     .exceptionally(thrown -> {
                         ApiError error = request.error(thrown);
@@ -213,11 +237,12 @@ final class ShareFetchHandlers {
                     .setAcknowledgeErrorMessage(request.entryMessage(() -> KafkaErrors.message(error)));
         }
 
-        private CompletionStage<Void> acquire(ShareFetchRequestData data) {
+        private CompletionStage<Void> acquire(ShareFetchRequestData data, long waitMillis, int attempts) {
+            long startNanos = System.nanoTime();
             List<SharedPartition> targets = new ArrayList<>();
             for (SessionPartition partition : session.partitions) {
-                resolve(partition).ifPresentOrElse(targets::add, () -> result(partition)
-                        .setErrorCode(Errors.UNKNOWN_TOPIC_ID.code()));
+                resolve(partition, error -> result(partition).setErrorCode(error.code()))
+                        .ifPresent(targets::add);
             }
             if (targets.isEmpty()) {
                 return backOff(data);
@@ -226,17 +251,24 @@ final class ShareFetchHandlers {
                     session.group,
                     session.memberId,
                     request.clientId(),
-                    targets.stream().map(SharedPartition::topic).distinct().toList());
+                    targets.stream().map(SharedPartition::topic).distinct().toList(),
+                    session.id);
             var limits = new AcquireLimits(
                     targets,
                     Math.min(data.maxRecords(), RECORDS_MAX),
                     Math.max(1, data.maxBytes()),
-                    Math.max(0, data.maxWaitMs()));
+                    Math.max(0, waitMillis));
             ResponseMemoryPool.Reservation memory = request.responseMemory().newReservation();
             request.onResponseWritten(memory::release);
             return CompletableFuture.completedFuture(apis.queues().shares())
                     .thenCompose(shares -> shares.acquire(subscriber, limits, request.context(), memory))
-                    .thenAccept(deliveries -> addRecords(subscriber, deliveries))
+                    .thenCompose(deliveries -> {
+                        addRecords(subscriber, deliveries);
+                        long leftMillis = waitMillis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+                        return deliveries.isEmpty() && leftMillis > 0 && attempts > 1 && !request.isAbandoned()
+                                ? acquire(data, leftMillis, attempts - 1)
+                                : CompletableFuture.<Void>completedFuture(null);
+                    })
                     .exceptionallyCompose(thrown -> {
                         ApiError error = request.error(thrown);
                         targets.forEach(target -> result(target)
@@ -274,13 +306,15 @@ final class ShareFetchHandlers {
         }
     }
 
-    private Optional<SharedPartition> resolve(SessionPartition partition) {
-        OptionalLong id = ids.toTopicId(partition.topicId());
-        return id.isEmpty()
-                ? Optional.empty()
-                : apis.metadata()
-                        .topicName(id.getAsLong())
-                        .map(name -> new SharedPartition(name, id.getAsLong(), partition.partition()));
+    private Optional<SharedPartition> resolve(SessionPartition partition, Consumer<Errors> onUnknown) {
+        long id = ids.toTopicId(partition.topicId()).orElse(-1);
+        Optional<SharedPartition> named =
+                apis.metadata().topicName(id).map(name -> new SharedPartition(name, id, partition.partition()));
+        Optional<SharedPartition> found = named.filter(apis.queues().shares()::exists);
+        if (found.isEmpty()) {
+            onUnknown.accept(named.isEmpty() ? Errors.UNKNOWN_TOPIC_ID : Errors.UNKNOWN_TOPIC_OR_PARTITION);
+        }
+        return found;
     }
 
     /** The Java client throws on most retriable codes, so every temporary failure is NOT_LEADER_OR_FOLLOWER. */

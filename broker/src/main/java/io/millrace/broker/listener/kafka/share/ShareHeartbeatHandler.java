@@ -2,13 +2,12 @@ package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.share.ShareSubscriber;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
-import io.millrace.protocol.security.Operation;
-import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.ShareGroupHeartbeatResponseData.Assignment;
@@ -29,7 +28,6 @@ final class ShareHeartbeatHandler {
     static final int MEMBER_EPOCH = 1;
 
     private static final int LEAVE_EPOCH = -1;
-    private static final int INTERVAL_MILLIS = 2_000;
 
     /** The last successful heartbeat of a connection. Later heartbeats omit the topics unless they have changed. */
     private record LastHeartbeat(ShareSubscriber subscriber, Map<Long, Integer> partitionCounts) {}
@@ -47,25 +45,36 @@ final class ShareHeartbeatHandler {
         return KafkaCalls.call(
                 request,
                 () -> data.memberEpoch() == LEAVE_EPOCH ? leave(data, request) : renew(data, request),
-                response -> response.setMemberId(data.memberId()),
+                response -> response.errorCode() == 0 ? response.setMemberId(data.memberId()) : response,
                 error -> new ShareGroupHeartbeatResponseData()
-                        .setErrorCode(GroupCalls.code(error))
+                        .setErrorCode(
+                                error instanceof ApiError.InvalidRequest
+                                        ? Errors.INVALID_REQUEST.code()
+                                        : GroupCalls.code(error))
                         .setErrorMessage(KafkaErrors.message(error)));
     }
 
+    /** The member keeps its leases, because its last acknowledgements may arrive later, on another connection. */
     private CompletionStage<ShareGroupHeartbeatResponseData> leave(
             ShareGroupHeartbeatRequestData data, KafkaRequest request) {
         request.connectionState().remove(LastHeartbeat.class);
         return apis.queues()
                 .shares()
-                .leave(data.groupId(), data.memberId(), request.context())
+                .leave(data.groupId(), data.memberId(), true, request.context())
                 .thenApply(done -> new ShareGroupHeartbeatResponseData().setMemberEpoch(LEAVE_EPOCH));
     }
 
     private CompletionStage<ShareGroupHeartbeatResponseData> renew(
             ShareGroupHeartbeatRequestData data, KafkaRequest request) {
-        apis.access().require(request.context(), Operation.READ, Resource.group(data.groupId()));
-        if (data.subscribedTopicNames() != null) {
+        apis.queues().shares().requireMember(data.groupId(), data.memberId(), request.context());
+        boolean hasTopics = data.subscribedTopicNames() != null
+                && !data.subscribedTopicNames().isEmpty();
+        if (data.memberEpoch() < (hasTopics ? 0 : 1)) {
+            throw new ApiError.InvalidRequest("member_epoch", "must be -1, positive, or 0 with topics").asException();
+        } else if (data.memberEpoch() > MEMBER_EPOCH) {
+            return CompletableFuture.completedFuture(
+                    new ShareGroupHeartbeatResponseData().setErrorCode(Errors.FENCED_MEMBER_EPOCH.code()));
+        } else if (data.subscribedTopicNames() != null) {
             return subscribe(
                     new ShareSubscriber(
                             data.groupId(),
@@ -89,18 +98,22 @@ final class ShareHeartbeatHandler {
     /** Returns the assignment unless it equals {@code assigned}, which the member already has. */
     private CompletionStage<ShareGroupHeartbeatResponseData> subscribe(
             ShareSubscriber subscriber, @Nullable Map<Long, Integer> assigned, KafkaRequest request) {
-        return apis.queues().shares().heartbeat(subscriber, request.context()).thenApply(done -> {
-            Map<Long, Integer> partitionCounts = new TreeMap<>();
-            subscriber.topics().forEach(name -> apis.metadata()
-                    .topic(name, request.context())
-                    .ifPresent(topic ->
-                            partitionCounts.put(topic.id(), topic.partitions().size())));
-            request.connectionState().put(new LastHeartbeat(subscriber, partitionCounts));
-            return new ShareGroupHeartbeatResponseData()
-                    .setMemberEpoch(MEMBER_EPOCH)
-                    .setHeartbeatIntervalMs(INTERVAL_MILLIS)
-                    .setAssignment(partitionCounts.equals(assigned) ? null : assignment(partitionCounts));
-        });
+        String host = "/" + request.clientAddress().getAddress().getHostAddress();
+        return apis.queues()
+                .shares()
+                .kafkaHeartbeat(subscriber, host, request.context())
+                .thenApply(intervalMillis -> {
+                    Map<Long, Integer> partitionCounts = new TreeMap<>();
+                    subscriber.topics().forEach(name -> apis.metadata()
+                            .topic(name, request.context())
+                            .ifPresent(topic -> partitionCounts.put(
+                                    topic.id(), topic.partitions().size())));
+                    request.connectionState().put(new LastHeartbeat(subscriber, partitionCounts));
+                    return new ShareGroupHeartbeatResponseData()
+                            .setMemberEpoch(MEMBER_EPOCH)
+                            .setHeartbeatIntervalMs(intervalMillis)
+                            .setAssignment(partitionCounts.equals(assigned) ? null : assignment(partitionCounts));
+                });
     }
 
     private Assignment assignment(Map<Long, Integer> partitionCounts) {

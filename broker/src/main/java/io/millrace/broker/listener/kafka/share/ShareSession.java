@@ -1,14 +1,10 @@
 package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.shaded.kafka.common.protocol.Errors;
-import java.util.LinkedHashSet;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
+import java.util.concurrent.ConcurrentSkipListSet;
 
-/**
- * The partitions that a member fetches over one connection. Requests list only the changes, and have consecutive
- * epochs. Not thread-safe: a connection has one such request in flight.
- */
+/** The partitions that a member fetches from one broker. Requests list only the changes. Thread-safe. */
 final class ShareSession {
     static final int OPEN_EPOCH = 0;
     static final int CLOSE_EPOCH = -1;
@@ -16,23 +12,23 @@ final class ShareSession {
 
     final String group;
     final String memberId;
-    final Set<SessionPartition> partitions = new LinkedHashSet<>();
+    final long id;
+    final Set<SessionPartition> partitions = new ConcurrentSkipListSet<>();
 
-    /** The duration of the latest leases, or 0 before the first. */
-    int leaseMillis;
+    /** The duration of the latest leases, or Kafka's default before the first. */
+    volatile int leaseMillis = 30_000;
 
     private int nextEpoch = OPEN_EPOCH;
 
-    ShareSession(String group, String memberId) {
+    ShareSession(String group, String memberId, long id) {
         this.group = group;
         this.memberId = memberId;
+        this.id = id;
     }
 
     /** Accepts the next request, or returns why it does not continue this session. */
-    Errors advance(@Nullable String requestGroup, @Nullable String requestMemberId, int epoch) {
-        if (!group.equals(requestGroup) || !memberId.equals(requestMemberId)) {
-            return Errors.SHARE_SESSION_NOT_FOUND;
-        } else if (epoch != nextEpoch && epoch != CLOSE_EPOCH) {
+    synchronized Errors advance(int epoch) {
+        if (epoch != nextEpoch && epoch != CLOSE_EPOCH) {
             return Errors.INVALID_SHARE_SESSION_EPOCH;
         }
         nextEpoch = nextEpoch == Integer.MAX_VALUE ? 1 : nextEpoch + 1;

@@ -48,7 +48,8 @@ class ShareStateMachineTest {
         var topics = List.of(
                 new ShareCommand.SubscribedTopic("t", 5, 1), new ShareCommand.SubscribedTopic("huge", 7, 100_000));
 
-        var decision = machine.handle(new ShareCommand.Heartbeat("g", "a", "", topics, "n", eve), eve.owner(), now);
+        var decision = machine.handle(
+                new ShareCommand.Heartbeat("g", "a", "", topics, "n", eve, Optional.empty()), eve.owner(), now);
 
         assertThat(decision.reply()).isInstanceOf(ShareReply.Rejected.class);
         assertThat(decision.change().effects()).extracting(Effect::tenant).containsExactly("User:eve");
@@ -269,7 +270,7 @@ class ShareStateMachineTest {
         join(Map.of("auto.offset.reset", "latest"));
         assertThat(completions)
                 .extracting(StateChange.Completion::reply)
-                .containsExactly(new ShareReply.Joined(true, 30_000));
+                .containsExactly(new ShareReply.Joined(true, 5_000));
         produce(0, 1);
         assertThat(acquire("a", 5)).containsExactly(2L);
         collect(machine.metadataChanged(
@@ -325,6 +326,48 @@ class ShareStateMachineTest {
         produce(0, 1);
         progress();
         assertThat(completions).extracting(StateChange.Completion::waitKey).contains(first, second);
+    }
+
+    @Test
+    void kafkaGroupBoundsItsLeasesAndDiscardsAfterFiveDeliveries() {
+        send(new ShareCommand.Alter("g", Map.of("partition.max.leases", "1"), List.of(), "n", true));
+        produce(0, 1);
+        join(Map.of());
+        failOver();
+        produce(0, 2);
+        for (int i = 0; i < 5; i++) {
+            assertThat(acquire("a", 5)).containsExactly(1L);
+            assertThat(acquire("b", 5)).isEmpty();
+            settle("a", Action.RELEASE, 1);
+        }
+        assertThat(acquire("a", 5)).containsExactly(2L);
+        assertThat(deadLetters).isEmpty();
+    }
+
+    @Test
+    void disconnectedMemberKeepsItsLeasesIfKeysAreOrdered() {
+        produce(1, 1);
+        join(Map.of("ordering", "key"));
+        acquire("a", 1);
+        send(new ShareCommand.EndSession("g", "a", 0, true));
+        assertThat(progress().leased()).isOne();
+        send(new ShareCommand.EndSession("g", "a", 0, false));
+        assertThat(acquire("b", 1)).containsExactly(0L);
+    }
+
+    @Test
+    void unusedKafkaConfigsMakeWayForNewGroups() {
+        join(Map.of());
+        for (int i = 0; i < ShareLimits.DEFAULT.groupsMax(); i++) {
+            now++;
+            assertThat(send(new ShareCommand.Alter("k" + i, Map.of("lease.ms", "100"), List.of(), "n", true)))
+                    .isInstanceOf(ShareReply.Described.class);
+        }
+        failOver();
+        assertThat(((ShareReply.Listed) send(new ShareCommand.ListGroups(""))).groups())
+                .extracting(ShareReply.GroupSummary::group)
+                .contains("g", "k1")
+                .doesNotContain("k0");
     }
 
     private void produce(long key, int count) {

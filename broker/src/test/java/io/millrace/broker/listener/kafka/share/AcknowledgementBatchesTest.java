@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.kafka.share;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.millrace.broker.api.share.SharedPartition;
@@ -14,14 +13,16 @@ import org.junit.jupiter.api.Test;
 class AcknowledgementBatchesTest {
     private static final SessionPartition PARTITION = new SessionPartition(Uuid.ONE_UUID, 0);
 
-    private final AcknowledgementBatches batches = new AcknowledgementBatches();
+    private final AcknowledgementBatches batches = new AcknowledgementBatches(true);
 
-    private void add(long first, long last, int... types) {
+    /** Returns the latest problem of the partition. */
+    private String add(long first, long last, int... types) {
         batches.add(
                 PARTITION,
                 first,
                 last,
                 IntStream.of(types).mapToObj(type -> (byte) type).toList());
+        return batches.problem(PARTITION).map(Object::toString).orElse("");
     }
 
     @Test
@@ -40,18 +41,19 @@ class AcknowledgementBatchesTest {
 
     @Test
     void malformedBatchesAreRejected() {
-        assertThatThrownBy(() -> add(-1, 0, 1)).hasMessageContaining("not negative");
+        assertThat(add(-1, 0, 1)).contains("not negative");
         add(0, 4, 1);
-        assertThatThrownBy(() -> add(4, 5, 1)).hasMessageContaining("ascending");
-        assertThatThrownBy(() -> add(6, 5, 1)).hasMessageContaining("ascending");
-        assertThatThrownBy(() -> add(5, 7, 1, 1)).hasMessageContaining("one for each offset");
-        assertThatThrownBy(() -> add(5, 5, 5)).hasMessageContaining("from 0 to 4");
+        assertThat(add(4, 5, 1)).contains("ascending");
+        assertThat(add(6, 5, 1)).contains("ascending");
+        assertThat(add(5, 7, 1, 1)).contains("one for each offset");
+        assertThat(add(5, 5, 5)).contains("from 0 to 4");
     }
 
     @Test
     void theOffsetsOfARequestAreBounded() {
-        assertThatThrownBy(() -> add(0, Long.MAX_VALUE, 1)).hasMessageContaining("at most");
+        assertThat(add(0, Long.MAX_VALUE, 1)).contains("at most");
+        assertThat(add(-1, 0, 1)).doesNotContain("at most");
         add(1, AcknowledgementBatches.OFFSETS_MAX, 1);
-        assertThatThrownBy(() -> add(Long.MAX_VALUE, Long.MAX_VALUE, 1)).hasMessageContaining("at most");
+        assertThat(add(Long.MAX_VALUE, Long.MAX_VALUE, 1)).contains("at most");
     }
 }

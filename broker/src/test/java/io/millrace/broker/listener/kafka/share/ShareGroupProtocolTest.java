@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.QueueServiceGrpc;
@@ -121,6 +122,7 @@ class ShareGroupProtocolTest {
     @Test
     void messagesAreAcceptedRetriedRenewedAndRedriven() throws Exception {
         fill("jobs", "accept", "release", "reject");
+        set("jobs", "dead.letters", "true");
         try (var consumer = consumer("jobs", "explicit")) {
             var first = poll(consumer, "accept", "release", "reject");
             assertThat(consumer.acquisitionLockTimeoutMs()).contains(30_000);
@@ -158,6 +160,38 @@ class ShareGroupProtocolTest {
         }
     }
 
+    @Test
+    void groupOfTheNativeApiKeepsItsDefaults() throws Exception {
+        var unused = QueueServiceGrpc.newBlockingStub(broker.channel())
+                .alterShareGroup(
+                        AlterShareGroupRequest.newBuilder().setGroup("native").build());
+        fill("native", "one");
+        try (var consumer = consumer("native", "implicit")) {
+            poll(consumer, "one");
+        }
+        var resource = new ConfigResource(ConfigResource.Type.GROUP, "native");
+        assertThat(admin.describeConfigs(List.of(resource)).all().get().values())
+                .flatExtracting(configs -> configs.entries())
+                .extracting(entry -> entry.name() + "=" + entry.value())
+                .contains("share.delivery.count.limit=4", "share.isolation.level=read_committed");
+    }
+
+    @Test
+    void theDeliveryLimitAndTheRenewalSwitchApply() throws Exception {
+        fill("limited", "one");
+        set("limited", "share.delivery.count.limit", "2");
+        set("limited", "share.renew.acknowledge.enable", "false");
+        try (var consumer = consumer("limited", "explicit")) {
+            consumer.acknowledge(poll(consumer, "one").get(0), AcknowledgeType.RENEW);
+            assertThat(consumer.commitSync().values()).singleElement().matches(Optional::isPresent);
+        }
+        try (var consumer = consumer("limited", "explicit")) {
+            consumer.acknowledge(poll(consumer, "one").get(0), AcknowledgeType.RELEASE);
+            commit(consumer);
+        }
+        assertThat(startOffset("limited")).isOne();
+    }
+
     private static long startOffset(String name) throws Exception {
         var offsets = admin.listShareGroupOffsets(Map.of(name, new ListShareGroupOffsetsSpec()))
                 .partitionsToOffsetInfo(name)
@@ -192,7 +226,7 @@ class ShareGroupProtocolTest {
                 .extracting(
                         configs -> configs.get("share.record.lock.duration.ms").value())
                 .containsExactly("45000");
-        assertThatThrownBy(() -> set("managed", "share.isolation.level", "read_uncommitted"))
+        assertThatThrownBy(() -> set("managed", "share.isolation.level", "serializable"))
                 .hasCauseInstanceOf(InvalidConfigurationException.class);
         assertThatThrownBy(() -> set("managed", "ordering", "random"))
                 .hasCauseInstanceOf(InvalidConfigurationException.class);

@@ -1,0 +1,64 @@
+package io.millrace.broker.listener.kafka.share;
+
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.share.ShareApi;
+import io.millrace.broker.api.share.ShareSubscriber;
+import io.millrace.broker.listener.kafka.request.ConnectionState;
+import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The open share sessions. Any connection of the same principal can continue a session, but the session ends with the
+ * connection that opened it. A connection has at most one, which bounds their number. Thread-safe.
+ */
+final class ShareSessionCache {
+    private record Opened(Runnable end) implements ConnectionState.CloseListener {
+        @Override
+        public void onClosed() {
+            end.run();
+        }
+    }
+
+    private final Map<String, ShareSession> sessions = new ConcurrentHashMap<>();
+    private final ShareApi shares;
+
+    ShareSessionCache(ShareApi shares) {
+        this.shares = shares;
+    }
+
+    /** Opens a session, which takes over the leases of the member's previous one. */
+    ShareSession open(String group, String memberId, KafkaRequest request) {
+        RequestContext caller = request.context();
+        long newId = ThreadLocalRandom.current().nextLong() | 1;
+        ShareSession session = sessions.compute(
+                key(group, memberId, caller),
+                (key, previous) -> new ShareSession(group, memberId, previous == null ? newId : previous.id));
+        Optional.ofNullable(request.connectionState().get(Opened.class)).ifPresent(Opened::onClosed);
+        request.connectionState().put(new Opened(() -> end(session, true, caller)));
+        return session;
+    }
+
+    @Nullable ShareSession find(String group, String memberId, RequestContext caller) {
+        return sessions.get(key(group, memberId, caller));
+    }
+
+    /** Releases the records of a session, unless it has ended or was replaced. */
+    CompletionStage<Void> end(ShareSession session, boolean disconnected, RequestContext caller) {
+        var member = new ShareSubscriber(session.group, session.memberId, "", List.of(), session.id);
+        return sessions.remove(key(session.group, session.memberId, caller), session)
+                ? shares.endSession(member, disconnected, caller)
+                : CompletableFuture.completedFuture(null);
+    }
+
+    /** Valid names have no control characters. */
+    private static String key(String group, String memberId, RequestContext caller) {
+        return group + '\n' + memberId + '\n' + caller.principal();
+    }
+}
