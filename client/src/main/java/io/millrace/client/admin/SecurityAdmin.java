@@ -152,7 +152,6 @@ public interface SecurityAdmin {
      * @param operation any operation except ALL
      * @param resource the resource, which need not exist
      * @return the decision
-     * @throws IllegalArgumentException if the operation is CLUSTER_ACTION, which is reserved for brokers
      */
     AclCheck checkAcl(@Nullable Principal principal, String host, Operation operation, Resource resource);
 

@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
  * @param principal a user, or {@link Principal#ANY_USER}
  * @param host the IP address of the client, or {@link #ANY} (also given as an empty string). It is normalized to the
  *     form of {@link InetAddress#getHostAddress()}, without a scope.
- * @param operation any operation except {@link Operation#CLUSTER_ACTION}
+ * @param operation any operation; a rule for {@link Operation#CLUSTER_ACTION} has no effect
  * @param permission whether the rule allows or denies
  * @param resourceType the kind of resource
  * @param resourceName a name, a prefix, or the literal name {@link #ANY}; empty for the cluster
@@ -63,9 +63,7 @@ public record Acl(
     public Acl {
         principal = principal.requireUser();
         host = host.isEmpty() || host.equals(ANY) ? ANY : parseHost(host).getHostAddress();
-        if (operation == Operation.CLUSTER_ACTION) {
-            throw new IllegalArgumentException("the operation CLUSTER_ACTION is reserved for brokers");
-        }
+
         if (resourceType != Resource.Type.CLUSTER) {
             Principal.requireName("the resource name", resourceName);
         } else if (!resourceName.isEmpty() || patternType != PatternType.LITERAL) {

@@ -15,5 +15,11 @@ public enum Operation {
     /** Obtain a producer id. */
     IDEMPOTENT_WRITE,
     /** Send a request that only brokers send to each other. */
-    CLUSTER_ACTION
+    CLUSTER_ACTION,
+    /** Stored for Kafka's tools. No request requires it. */
+    CREATE_TOKENS,
+    /** Stored for Kafka's tools. No request requires it. */
+    DESCRIBE_TOKENS,
+    /** Stored for Kafka's tools. No request requires it. */
+    TWO_PHASE_COMMIT
 }

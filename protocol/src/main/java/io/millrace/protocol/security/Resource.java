@@ -15,7 +15,11 @@ public record Resource(Type type, String name) {
         TOPIC,
         GROUP,
         CLUSTER,
-        TRANSACTIONAL_ID
+        TRANSACTIONAL_ID,
+        /** Stored for Kafka's tools. No request has such a resource. */
+        DELEGATION_TOKEN,
+        /** Stored for Kafka's tools. No request has such a resource. */
+        USER
     }
 
     /** Returns the resource that protects a topic. For internal topics, which all users share, it is the cluster. */

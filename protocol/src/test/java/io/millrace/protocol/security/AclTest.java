@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.millrace.protocol.v1.AclBinding;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
@@ -32,7 +31,7 @@ class AclTest {
 
     @Test
     void everyRuleRoundTripsThroughProtobuf() {
-        for (Operation operation : EnumSet.complementOf(EnumSet.of(Operation.CLUSTER_ACTION))) {
+        for (Operation operation : Operation.values()) {
             for (Resource.Type type : Resource.Type.values()) {
                 Acl acl = type == Resource.Type.CLUSTER
                         ? Acl.allow(Principal.ANY_USER, operation, Resource.CLUSTER)

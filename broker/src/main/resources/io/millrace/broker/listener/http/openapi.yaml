@@ -2631,8 +2631,9 @@ components:
       properties:
         user: {$ref: "#/components/schemas/User"}
     AclOperation:
-      enum: [ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE]
-    AclResourceType: {enum: [TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID]}
+      enum: [ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE,
+             CLUSTER_ACTION, CREATE_TOKENS, DESCRIBE_TOKENS, TWO_PHASE_COMMIT]
+    AclResourceType: {enum: [TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER]}
     Acl:
       type: object
       required: [principal, operation, resourceType]

@@ -19,7 +19,7 @@ public final class KafkaErrors {
             return switch (Resource.Type.valueOf(denied.resourceType())) {
                 case TOPIC -> Errors.TOPIC_AUTHORIZATION_FAILED;
                 case GROUP -> Errors.GROUP_AUTHORIZATION_FAILED;
-                case CLUSTER -> Errors.CLUSTER_AUTHORIZATION_FAILED;
+                case CLUSTER, DELEGATION_TOKEN, USER -> Errors.CLUSTER_AUTHORIZATION_FAILED;
                 case TRANSACTIONAL_ID -> Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
             };
         }
