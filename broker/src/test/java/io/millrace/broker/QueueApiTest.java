@@ -225,8 +225,8 @@ class QueueApiTest extends SingleBrokerTestBase {
 
     @Test
     void topicThatCannotHaveADeadLetterTopicIsRejected() throws Exception {
-        assertThat(new Worker(topic, "", "x".repeat(177)).end.get().getDescription())
-                .contains("at most 176 characters");
+        assertThat(new Worker(topic, "", "x".repeat(246)).end.get().getDescription())
+                .contains("at most 245 characters");
     }
 
     @Test

@@ -143,21 +143,15 @@ final class ControllerDecisions {
         if (partitions < 1 || partitions > partitionsPerTopicMax) {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
-        TopicSettings settings;
         try {
-            settings = TopicSettings.of(request.settings());
+            TopicSettings unused = TopicSettings.of(request.settings());
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
         if (metadata.topics().containsKey(request.name())) {
             return new Respond(new ControllerReply.TopicExists(request.name()));
         }
-        if (request.name().length() > TopicName.NEW_LENGTH_MAX) {
-            return new Respond(new ControllerReply.InvalidTopicName(
-                    request.name(),
-                    "the name has " + request.name().length() + " characters; a new topic's name may have at most "
-                            + TopicName.NEW_LENGTH_MAX));
-        }
+
         int allowed = request.allowance().remainingFor(request.name(), metadata);
         if (partitions > allowed) {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, allowed));
@@ -173,10 +167,7 @@ final class ControllerDecisions {
         if (rejection.isPresent()) {
             return new Respond(rejection.get());
         }
-        Optional<String> minInSyncProblem = settings.validateReplicationFactor(replicationFactor);
-        if (minInSyncProblem.isPresent()) {
-            return new Respond(new ControllerReply.InvalidTopicSettings(minInSyncProblem.get()));
-        }
+
         return new Submit(new MetadataCommand.CreateTopic(
                 metadata.controllerEpoch(),
                 request.name(),
@@ -240,7 +231,8 @@ final class ControllerDecisions {
         TopicMetadata topic = found.get();
         NavigableMap<String, String> settings;
         try {
-            settings = TopicSettings.altered(topic.settings(), request.settings(), request.reset());
+            settings = TopicSettings.altered(
+                    topic.settings(), request.edits().addTo(request.settings(), topic.settings()), request.reset());
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
@@ -263,11 +255,7 @@ final class ControllerDecisions {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, allowed));
         }
         int replicationFactor = topic.targetReplicationFactor();
-        int fewest = added == 0 ? topic.replicasMin() : Math.min(topic.replicasMin(), replicationFactor);
-        Optional<String> minInSyncProblem = TopicSettings.of(settings).validateReplicationFactor(fewest);
-        if (minInSyncProblem.isPresent()) {
-            return new Respond(new ControllerReply.InvalidTopicSettings(minInSyncProblem.get()));
-        }
+
         List<List<Integer>> assignment = request.assignment();
         boolean isRetry = added == 0 && ManualAssignmentValidator.matchesLastPartitions(assignment, topic);
         Optional<String> problem = assignment.isEmpty() || isRetry

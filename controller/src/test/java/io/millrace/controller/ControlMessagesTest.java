@@ -9,12 +9,14 @@ import akka.serialization.Serialization;
 import akka.serialization.SerializationExtension;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.Reassignment;
@@ -80,8 +82,11 @@ class ControlMessagesTest {
                         "orders",
                         Map.of("flush.policy", "os"),
                         List.of("retention.ms"),
+                        new ListEdits(Map.of("cleanup.policy", "compact"), Map.of()),
                         9,
                         List.of(List.of(3, 1)),
+                        PartitionAllowance.UNLIMITED,
+                        false,
                         30_000,
                         REPLY_TO),
                 new ControllerCommand.DeleteTopic("orders", 7, 30_000, REPLY_TO),

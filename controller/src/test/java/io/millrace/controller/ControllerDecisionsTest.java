@@ -18,6 +18,7 @@ import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.SecurityRejection;
@@ -83,12 +84,10 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void minInSyncAboveTheReplicationFactorIsRejected() {
-        ControllerReply rejection = new ControllerReply.InvalidTopicSettings(
-                "min.insync.replicas is 2, which exceeds the replication factor of 1");
-        assertThat(replyOf(createWith(Map.of("min.insync.replicas", "2")))).isEqualTo(rejection);
-        assertThat(replyOf(alter(Map.of("min.insync.replicas", "2"), List.of(), 0)))
-                .isEqualTo(rejection);
+    void minInSyncAboveTheReplicationFactorIsAccepted() {
+        Map<String, String> settings = Map.of("min.insync.replicas", "2");
+        assertThat(createWith(settings)).isInstanceOf(ControllerResult.Submit.class);
+        assertThat(alter(settings, List.of(), 0)).isInstanceOf(ControllerResult.Submit.class);
     }
 
     @Test
@@ -322,8 +321,8 @@ class ControllerDecisionsTest {
     @Test
     void expandedTopicCountsAgainstItsNewOwnersAllowance() {
         var eve = new PartitionAllowance("User:eve", 10);
-        var expand =
-                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 8, List.of(), eve, false, 1, REPLY_TO);
+        var expand = new ControllerCommand.AlterTopic(
+                "orders", Map.of(), List.of(), ListEdits.NONE, 8, List.of(), eve, false, 1, REPLY_TO);
         var submit = (ControllerResult.Submit)
                 decisions.decide(expand, withOrders(), live(1, 2, 3), () -> ReplicaWeights.UNIFORM);
         ClusterMetadata expanded = apply(withOrders(), MetadataCodec.decode(MetadataCodec.encode(submit.command())));
@@ -339,7 +338,16 @@ class ControllerDecisionsTest {
         var create = new ControllerCommand.CreateTopic(
                 "new", 2, 0, List.of(), settings, PartitionAllowance.UNLIMITED, true, 1, REPLY_TO);
         var alter = new ControllerCommand.AlterTopic(
-                "orders", settings, List.of(), 0, List.of(), PartitionAllowance.UNLIMITED, true, 1, REPLY_TO);
+                "orders",
+                settings,
+                List.of(),
+                ListEdits.NONE,
+                0,
+                List.of(),
+                PartitionAllowance.UNLIMITED,
+                true,
+                1,
+                REPLY_TO);
 
         assertThat(replyOf(decisions.decide(create, metadata, live(1), () -> ReplicaWeights.UNIFORM)))
                 .isInstanceOfSatisfying(ControllerReply.TopicCreated.class, created -> {

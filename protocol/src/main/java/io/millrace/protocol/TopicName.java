@@ -10,12 +10,6 @@ import java.util.Set;
 public final class TopicName {
     public static final int LENGTH_MAX = 249;
 
-    /**
-     * The length limit for new topics. File names consist of the topic name plus numbers and are limited to 255
-     * characters.
-     */
-    public static final int NEW_LENGTH_MAX = 180;
-
     /** The prefix that is reserved for the internal topics of later releases. */
     private static final String RESERVED_PREFIX = "__millrace";
 

@@ -57,7 +57,7 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
         return LiveSettings.isLive(key);
     }
 
-    private static ConfiguredValue of(Map.Entry<String, ConfigValue> entry) {
+    static ConfiguredValue of(Map.Entry<String, ConfigValue> entry) {
         String key = entry.getKey();
         ConfigOrigin origin = entry.getValue().origin();
         String description = origin.description();

@@ -25,6 +25,12 @@ import org.slf4j.LoggerFactory;
 public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfiguration {
     private static final Logger LOG = LoggerFactory.getLogger(LiveSettings.class);
     private static final String ROOT = "millrace";
+
+    /** The key prefix of Kafka's broker configs that are stored for its tools, but have no effect. */
+    public static final String NO_EFFECT = "kafka.";
+
+    private static final int NO_EFFECT_LENGTH_MAX = 4_096;
+
     /** The prefix of a dynamic value's origin description. */
     static final String ORIGIN = "dynamic, for ";
 
@@ -138,6 +144,23 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
                 ORIGIN + scope);
     }
 
+    /** Returns the settings without dynamic overrides. */
+    public BrokerSettings startup() {
+        return startupSettings;
+    }
+
+    /** Returns the dynamic settings of one broker, or the cluster-wide ones, by their relative keys. */
+    public Map<String, String> overridesOf(OptionalInt broker) {
+        return metadata.get().overridesOf(broker);
+    }
+
+    /** Returns whether the startup configuration sets this relative key. */
+    public boolean isConfigured(String key) {
+        return ConfiguredValue.of(Map.entry(key, startupSettings.akka().getValue(ROOT + "." + key)))
+                        .origin()
+                != ConfiguredValue.Origin.DEFAULT;
+    }
+
     /** Returns whether the setting with this full key can be changed at runtime. */
     public static boolean isLive(String key) {
         return key.startsWith(ROOT + ".") && LIVE.contains(key.substring(ROOT.length() + 1));
@@ -161,7 +184,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
 
     @Override
     public Optional<String> validateName(String name) {
-        if (LIVE.contains(name)) {
+        if (LIVE.contains(name) || name.startsWith(NO_EFFECT)) {
             return Optional.empty();
         }
         String key = ROOT + "." + name;
@@ -181,6 +204,14 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
 
     @Override
     public Optional<String> validate(Map<String, String> settings) {
+        int length = settings.entrySet().stream()
+                .filter(setting -> setting.getKey().startsWith(NO_EFFECT))
+                .mapToInt(setting -> setting.toString().length())
+                .sum();
+        if (length > NO_EFFECT_LENGTH_MAX) {
+            return Optional.of("the settings without effect have " + length + " characters; the limit is "
+                    + NO_EFFECT_LENGTH_MAX + ". Reset some of them");
+        }
         try {
             BrokerSettings unused =
                     SettingsReader.read(config(settings, "brokers").withFallback(startupSettings.akka()), List.of());

@@ -171,12 +171,9 @@ final class SettingsReader {
     }
 
     private long reassignmentThrottle() {
-        long bytesPerSecond = config.bytesBetween("reassignment.throttle", 0, 1L << 40);
-        config.check(
-                bytesPerSecond == 0 || bytesPerSecond >= MIB,
-                "reassignment.throttle",
-                "must be 0 (no limit) or at least 1 MiB, or new replicas might never catch up");
-        return bytesPerSecond;
+        long bytesPerSecond = config.bytesBetween("reassignment.throttle", 0, Long.MAX_VALUE);
+        // At a lower rate, new replicas might never catch up.
+        return bytesPerSecond == 0 ? 0 : Math.min(Math.max(bytesPerSecond, MIB), 1L << 40);
     }
 
     private boolean isAutomatic(String key) {
@@ -285,7 +282,9 @@ final class SettingsReader {
     }
 
     private long limited(String key, LongSupplier limit) {
-        return List.of("unlimited", "-1").contains(config.string(key)) ? Retention.UNLIMITED : limit.getAsLong();
+        return List.of("unlimited", "-1", Long.toString(Long.MAX_VALUE)).contains(config.string(key))
+                ? Retention.UNLIMITED
+                : limit.getAsLong();
     }
 
     private TopicDefaults topicDefaults() {

@@ -224,7 +224,10 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         ? FlushPolicy.COMMIT
                         : topicSettings.flush(),
                 retention(topicSettings),
-                topicSettings.minInSyncReplicas(),
+                // As in Kafka, a minimum above the replication factor requires all replicas.
+                Math.min(
+                        topicSettings.minInSyncReplicas(),
+                        topic.targetReplicas(id.partition()).size()),
                 topicSettings
                         .deduplication()
                         .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),

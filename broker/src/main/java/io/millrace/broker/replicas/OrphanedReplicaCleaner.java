@@ -54,7 +54,9 @@ final class OrphanedReplicaCleaner {
         }
         int deleted = 0;
         for (Path directory : all) {
-            Optional<ReplicaId> orphan = idOf(directory).filter(id -> isOrphaned(id, metadata.get()));
+            ClusterMetadata now = metadata.get();
+            Optional<ReplicaId> orphan =
+                    idOf(directory).map(id -> withFullName(id, now)).filter(id -> isOrphaned(id, now));
             if (orphan.isPresent()) {
                 stopReplica.accept(orphan.get());
                 // a crash in here leaves nothing that looks like a valid log
@@ -63,6 +65,18 @@ final class OrphanedReplicaCleaner {
             }
         }
         return deleted;
+    }
+
+    /** The name of a directory has only the start of a long topic name. */
+    private static ReplicaId withFullName(ReplicaId id, ClusterMetadata metadata) {
+        if (id.topic().length() < ReplicaId.GROUP_TOPIC_LENGTH_MAX) {
+            return id;
+        }
+        return metadata.topics().values().stream()
+                .filter(topic -> topic.id() == id.topicId())
+                .findFirst()
+                .map(topic -> new ReplicaId(topic.name(), topic.id(), id.partition(), id.brokerId()))
+                .orElse(id);
     }
 
     private boolean isOrphaned(ReplicaId id, ClusterMetadata metadata) {

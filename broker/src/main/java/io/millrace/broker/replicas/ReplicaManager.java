@@ -231,13 +231,18 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             ReplicaId replica = replicaOf(topic, partition);
             Optional<Reassignment> reassignment = topic.reassignment(partition);
             int number = partition;
+            // The number of replicas caps min.insync.replicas.
+            boolean isResized = before.filter(known -> known.hasPartition(number)
+                            && known.targetReplicas(number).size()
+                                    != topic.targetReplicas(number).size())
+                    .isPresent();
             boolean isKnown = assigned.contains(replica)
                     && before.flatMap(known -> known.reassignment(number)).equals(reassignment);
             if (!topic.hasReplicaOn(brokerId, partition) && !isAssignedInLatestMetadata(topic, partition)) {
                 delete(replica, "its partition was reassigned to other brokers");
             } else if (assigned.add(replica)) {
                 toOpen.add(replica);
-            } else if (isAltered && !toOpen.contains(replica)) {
+            } else if ((isAltered || isResized) && !toOpen.contains(replica)) {
                 toReconfigure.add(replica);
             }
             if (topic.hasReplicaOn(brokerId, partition) && reassignment.isPresent() && !isKnown) {

@@ -6,6 +6,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +41,7 @@ class OrphanedReplicaCleanerTest {
         createDirectory("there-3~6");
 
         List<String> stopped = new ArrayList<>();
-        int deleted = new OrphanedReplicaCleaner(root, 1).delete(OrphanedReplicaCleanerTest::metadata, replica -> {
+        int deleted = new OrphanedReplicaCleaner(root, 1).delete(() -> metadata("there"), replica -> {
             assertThat(root.resolve(replica.group() + (replica.partition() == 2 ? ".damaged" : "")))
                     .as("the replica is stopped before its directory is deleted")
                     .exists();
@@ -63,6 +64,22 @@ class OrphanedReplicaCleanerTest {
     }
 
     @Test
+    void truncatedTopicNameDoesNotMakeADirectoryAnOrphan() throws IOException {
+        String name = "x".repeat(249);
+        ReplicaId assigned = new ReplicaId(name, 6, 0, 1);
+        ReplicaId reassigned = new ReplicaId(name, 6, 1, 1);
+        for (ReplicaId replica : List.of(assigned, reassigned, new ReplicaId(name, 5, 0, 1))) {
+            createDirectory(replica.group());
+        }
+        List<ReplicaId> stopped = new ArrayList<>();
+
+        assertThat(new OrphanedReplicaCleaner(root, 1).delete(() -> metadata(name), stopped::add))
+                .isEqualTo(2);
+        assertThat(stopped).contains(reassigned);
+        assertThat(root.resolve(assigned.group())).exists();
+    }
+
+    @Test
     void rootDirectoryMayNotExist() throws IOException {
         assertThat(new OrphanedReplicaCleaner(root.resolve("none"), 1)
                         .delete(() -> ClusterMetadata.EMPTY, replica -> {}))
@@ -72,11 +89,11 @@ class OrphanedReplicaCleanerTest {
     /**
      * Partition 1 is on another broker, partition 2 is being reassigned to this one, and partition 3 is not known yet.
      */
-    private static ClusterMetadata metadata() {
+    private static ClusterMetadata metadata(String name) {
         TreeMap<Integer, Reassignment> reassignments = new TreeMap<>();
         reassignments.put(2, new Reassignment(List.of(2), Optional.of(List.of(1)), ReassignmentCause.REQUESTED, 9));
         TopicMetadata there = new TopicMetadata(
-                "there",
+                name,
                 6,
                 new UUID(0, 1),
                 1,
@@ -91,7 +108,7 @@ class OrphanedReplicaCleanerTest {
                 OptionalInt.of(1),
                 new TreeMap<>(),
                 new TreeSet<>(),
-                new TreeMap<>(Map.of("there", there)),
+                new TreeMap<>(Map.of(name, there)),
                 10);
     }
 

@@ -112,7 +112,7 @@ public final class TopicCommands implements Runnable {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(
                 paramLabel = "TOPIC",
-                description = "Topic name: 1 to " + TopicName.NEW_LENGTH_MAX + " characters from a-z A-Z 0-9 . _ -")
+                description = "Topic name: 1 to " + TopicName.LENGTH_MAX + " characters from a-z A-Z 0-9 . _ -")
         private String topic;
 
         @Option(

@@ -6,6 +6,7 @@ import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
+import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.partition.serialization.JacksonSerializable;
@@ -104,6 +105,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             String name,
             Map<String, String> settings,
             List<String> reset,
+            ListEdits edits,
             int partitions,
             List<List<Integer>> assignment,
             PartitionAllowance allowance,
@@ -129,6 +131,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
                     name,
                     settings,
                     reset,
+                    ListEdits.NONE,
                     partitions,
                     assignment,
                     PartitionAllowance.UNLIMITED,

@@ -1,8 +1,10 @@
 package io.millrace.controller.metadata;
 
 import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -67,6 +69,14 @@ record SettingValues(TopicSetting.Type type, UnaryOperator<String> normalizer) {
             }
             return elements.stream().distinct().sorted().collect(Collectors.joining(","));
         });
+    }
+
+    /** Returns the distinct elements of a comma-separated list, in order. The set can be modified. */
+    static Set<String> elements(String list) {
+        return Arrays.stream(list.split(","))
+                .map(String::strip)
+                .filter(element -> !element.isEmpty())
+                .collect(Collectors.toCollection(LinkedHashSet::new));
     }
 
     /** Also accepts {@link #OFF}. */

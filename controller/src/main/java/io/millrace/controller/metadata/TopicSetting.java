@@ -62,7 +62,7 @@ public enum TopicSetting {
             "The time between flushes if flush.policy is interval."),
     MIN_INSYNC_REPLICAS(
             "min.insync.replicas",
-            ints(1, 100),
+            ints(1, Integer.MAX_VALUE),
             "1",
             "The number of in-sync replicas below which writes fail. A write always needs a majority."),
     MAX_MESSAGE_BYTES(
@@ -73,7 +73,7 @@ public enum TopicSetting {
     MAX_DECOMPRESSED_MESSAGE_BYTES(
             "max.decompressed.message.bytes",
             ints(1, Integer.MAX_VALUE),
-            "2147483647",
+            "2147483639",
             "The same limit as max.message.bytes. The lower of the two applies."),
     MESSAGE_TIMESTAMP_TYPE(
             "message.timestamp.type",
@@ -128,9 +128,9 @@ public enum TopicSetting {
             "No effect: flush.policy=commit flushes every write."),
     UNCLEAN_LEADER_ELECTION_ENABLE(
             "unclean.leader.election.enable",
-            BOOLEAN.refusing("true", "Raft elects only a replica that has all committed records"),
+            BOOLEAN,
             "false",
-            "No effect: only false is accepted."),
+            "No effect: Raft elects only a replica that has all committed records."),
     REMOTE_STORAGE_ENABLE(
             "remote.storage.enable",
             BOOLEAN.refusing("true", "tiered storage is not supported"),

@@ -80,15 +80,19 @@ public final class TopicSettings {
     private static final long SEGMENT_BYTES_MAX = 1L << 30;
     private static final String INTERVAL = "interval";
 
-    public static final TopicSettings DEFAULT = new TopicSettings(new EnumMap<>(TopicSetting.class));
+    public static final TopicSettings DEFAULT = new TopicSettings(new EnumMap<>(TopicSetting.class), Map.of());
 
     /** The overrides in canonical form. */
     private final EnumMap<TopicSetting, String> overrides;
 
+    /** The same overrides as they were written. */
+    private final Map<String, String> written;
+
     private final CompressionTypes compression;
 
-    private TopicSettings(EnumMap<TopicSetting, String> overrides) {
+    private TopicSettings(EnumMap<TopicSetting, String> overrides, Map<String, String> written) {
         this.overrides = overrides;
+        this.written = written;
         String types = overrides.get(COMPRESSION_TYPES);
         this.compression = types == null ? CompressionTypes.ANY : CompressionTypes.of(types);
     }
@@ -107,7 +111,7 @@ public final class TopicSettings {
             TopicSetting setting = TopicSetting.named(key);
             canonical.put(setting, setting.normalize(value));
         });
-        TopicSettings settings = new TopicSettings(canonical);
+        TopicSettings settings = new TopicSettings(canonical, Map.copyOf(overrides));
         settings.checkFlush();
         settings.checkCombinations();
         return settings;
@@ -182,7 +186,7 @@ public final class TopicSettings {
         }
     }
 
-    /** Returns why these settings are invalid for this replication factor, or empty if they are valid. */
+    /** Returns why this many replicas cannot satisfy min.insync.replicas, or empty if they can. */
     public Optional<String> validateReplicationFactor(int replicationFactor) {
         return minInSyncReplicas() > replicationFactor
                 ? Optional.of("min.insync.replicas is " + minInSyncReplicas()
@@ -351,12 +355,22 @@ public final class TopicSettings {
                 value = brokerDefault == null ? valueOrNull(setting) : setting.normalize(brokerDefault.toString());
             }
             if (value != null) {
-                String noLimit = setting == RETENTION_MS || setting == RETENTION_BYTES ? "-1" : Long.toString(NO_LIMIT);
-                all.add(new Description(
-                        setting, value.equals(UNLIMITED) ? noLimit : value, overrides.containsKey(setting)));
+                all.add(new Description(setting, kafkaForm(setting, value), overrides.containsKey(setting)));
             }
         }
         return all;
+    }
+
+    /** Keeps the order of a list and the number that was written for no limit, because tools compare the text. */
+    private String kafkaForm(TopicSetting setting, String canonical) {
+        String text = written.getOrDefault(setting.key(), canonical).strip();
+        if (setting.type() == TopicSetting.Type.LIST) {
+            return String.join(",", SettingValues.elements(text));
+        } else if (setting.type() != TopicSetting.Type.LONG) {
+            return canonical;
+        }
+        long noLimit = setting == RETENTION_MS || setting == RETENTION_BYTES ? -1 : NO_LIMIT;
+        return Long.toString(text.equals(UNLIMITED) ? noLimit : Long.parseLong(text));
     }
 
     @Override

@@ -210,6 +210,7 @@ public final class ReassignmentDecisions {
         }
         return TopicSettings.of(topic.settings())
                 .validateReplicationFactor(destination.brokers().size())
+                .filter(problem -> destination.brokers().size() < replicas.size())
                 .map(problem -> new ControllerReply.Rejected(name + ": " + problem));
     }
 

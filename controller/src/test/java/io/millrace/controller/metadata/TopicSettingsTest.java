@@ -162,7 +162,7 @@ class TopicSettingsTest {
         assertThat(settings.isCompacted() && settings.hasRetention()).isTrue();
         assertThat(valuesOf(settings.describe(Map.of(
                         TopicSetting.RETENTION_MS, TopicSettings.NO_LIMIT, TopicSetting.SEGMENT_BYTES, 1L << 20))))
-                .containsEntry("cleanup.policy", "compact,delete")
+                .containsEntry("cleanup.policy", "delete,compact")
                 .containsEntry("compression.type", "uncompressed")
                 .containsEntry("retention.ms", "-1")
                 .containsEntry("segment.bytes", "1048576")
@@ -200,7 +200,6 @@ class TopicSettingsTest {
                 "cleanup.policy=compact deduplication.window.ms=5 | cannot be combined with content deduplication",
                 "min.compaction.lag.ms=6 max.compaction.lag.ms=5  | exceeds max.compaction.lag.ms of 5",
                 "min.cleanable.dirty.ratio=NaN    | a number from 0 to 1, not NaN",
-                "unclean.leader.election.enable=TRUE | unclean.leader.election.enable cannot be true: Raft",
                 "remote.storage.enable=true       | remote.storage.enable cannot be true: tiered storage",
                 "flush.policy=os flush.messages=1 | flush.messages cannot be honoured with flush.policy os",
                 "compression.types=lz4 compression.type=uncompressed | compression.types allows only lz4",
@@ -209,7 +208,7 @@ class TopicSettingsTest {
                         + "deduplication.window.records must be a number from 1 to 1000000, not 1000001",
                 "compression.types=lz5            | subset of none,gzip,snappy,lz4,zstd, but is lz5",
                 "compression.types=lz4,           | but is lz4,",
-                "min.insync.replicas=0            | min.insync.replicas must be a number from 1 to 100, not 0",
+                "min.insync.replicas=0            | min.insync.replicas must be a number from 1 to 2147483647, not 0",
                 "retention=5                      | unknown topic setting retention; valid settings are cleanup.policy"
             })
     void invalidSettingIsRejectedWithAReason(String settings, String reason) {

@@ -11,6 +11,7 @@ import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
+import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.PartitionStatus;
@@ -174,14 +175,25 @@ public final class AdminApi {
     }
 
     public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, RequestContext context) {
-        return alterTopic(request, false, context);
+        return alterTopic(request, Map.of(), Map.of(), false, context);
     }
 
-    /** Alters a topic, or in a dry run returns the topic as it would be. */
+    /**
+     * Alters a topic, or in a dry run returns the topic as it would be.
+     *
+     * @param append comma-separated elements to add to list settings
+     * @param subtract comma-separated elements to remove from list settings
+     */
     public CompletionStage<AlterTopicResponse> alterTopic(
-            AlterTopicRequest request, boolean dryRun, RequestContext context) {
+            AlterTopicRequest request,
+            Map<String, String> append,
+            Map<String, String> subtract,
+            boolean dryRun,
+            RequestContext context) {
+        ListEdits edits = new ListEdits(append, subtract);
         Resource topic = Resource.topic(request.getName());
-        boolean altersSettings = request.getSettingsCount() > 0 || request.getResetSettingsCount() > 0;
+        boolean altersSettings =
+                request.getSettingsCount() > 0 || request.getResetSettingsCount() > 0 || !edits.equals(ListEdits.NONE);
         if (altersSettings) {
             access.require(context, Operation.ALTER_CONFIGS, topic);
         }
@@ -189,13 +201,17 @@ public final class AdminApi {
             access.require(context, Operation.ALTER, topic);
         }
         return dryRun
-                ? alter(request, true, context)
+                ? alter(request, edits, true, context)
                 : access.audited(
-                        context, topic, "alter-topic", AuditDetails.of(request), () -> alter(request, false, context));
+                        context,
+                        topic,
+                        "alter-topic",
+                        AuditDetails.of(request, edits),
+                        () -> alter(request, edits, false, context));
     }
 
     private CompletionStage<AlterTopicResponse> alter(
-            AlterTopicRequest request, boolean dryRun, RequestContext context) {
+            AlterTopicRequest request, ListEdits edits, boolean dryRun, RequestContext context) {
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
@@ -209,6 +225,7 @@ public final class AdminApi {
                                 request.getName(),
                                 request.getSettingsMap(),
                                 request.getResetSettingsList(),
+                                edits,
                                 request.getPartitions(),
                                 assignment(request.getAssignmentList()),
                                 partitionShares.allowance(

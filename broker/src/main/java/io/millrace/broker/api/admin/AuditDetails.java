@@ -1,10 +1,12 @@
 package io.millrace.broker.api.admin;
 
 import io.millrace.broker.config.LiveSettings;
+import io.millrace.controller.metadata.ListEdits;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -20,11 +22,17 @@ final class AuditDetails {
                 "settings", settings(request.getSettingsMap(), key -> true));
     }
 
-    static Map<String, Object> of(AlterTopicRequest request) {
+    static Map<String, Object> of(AlterTopicRequest request, ListEdits edits) {
+        List<String> changes = new ArrayList<>(settings(request.getSettingsMap(), key -> true));
+        edits.append().forEach((name, elements) -> changes.add(name + "+=" + elements));
+        edits.subtract().forEach((name, elements) -> changes.add(name + "-=" + elements));
         return Map.of(
-                "partitions", request.getPartitions(),
-                "settings", settings(request.getSettingsMap(), key -> true),
-                "resetSettings", request.getResetSettingsList());
+                "partitions",
+                request.getPartitions(),
+                "settings",
+                changes,
+                "resetSettings",
+                request.getResetSettingsList());
     }
 
     static Map<String, Object> of(ReassignPartitionsRequest request) {

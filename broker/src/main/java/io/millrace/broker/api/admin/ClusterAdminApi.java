@@ -342,6 +342,16 @@ public final class ClusterAdminApi {
                         .thenApply(done -> true));
     }
 
+    /** Returns whether a partition has a leader, to a caller that may elect one. */
+    public boolean hasLeader(String name, int partition, RequestContext context) {
+        access.require(context, Operation.ALTER, Resource.CLUSTER);
+        TopicMetadata topic = topics.topic(name);
+        return leaders.leaderOf(new PartitionKey(
+                        topic.id(), topics.partition(topic, partition).partition()))
+                .filter(leader -> leader.broker().isPresent())
+                .isPresent();
+    }
+
     private boolean hasPreferredLeader(TopicMetadata topic, int partition) {
         return leaders.leaderOf(new PartitionKey(topic.id(), partition))
                 .filter(leader -> leader.broker().equals(OptionalInt.of(topic.preferredLeader(partition))))

@@ -43,4 +43,9 @@ public record TopicSettingValue(
                         one.setting().documentation()))
                 .toList();
     }
+
+    /** Describes the settings of a topic that is created with these overrides. */
+    public static List<TopicSettingValue> ofNewTopic(Map<String, String> requested, BrokerSettings broker) {
+        return allOf(broker.topicDefaults().applyTo(requested), broker);
+    }
 }

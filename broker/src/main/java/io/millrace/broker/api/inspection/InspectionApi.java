@@ -355,7 +355,7 @@ public final class InspectionApi {
      * @param freeBytes negative if it is not known yet
      * @param replicas the replicas that responded, ordered by topic and partition
      */
-    public record LocalReplicas(Path directory, long freeBytes, List<LocalReplica> replicas) {}
+    public record LocalReplicas(Path directory, long totalBytes, long freeBytes, List<LocalReplica> replicas) {}
 
     /**
      * A replica on this broker.
@@ -384,6 +384,7 @@ public final class InspectionApi {
                 .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
                 .thenApply(statuses -> new LocalReplicas(
                         settings.dataDir().toAbsolutePath(),
+                        settings.dataDir().toFile().getTotalSpace(),
                         sources.disk().state().freeBytes(),
                         replicas.stream()
                                 .flatMap(replica -> statuses.getOrDefault(replica, Optional.empty()).stream())

@@ -100,7 +100,7 @@ public final class RouteApi {
     }
 
     private CompletionStage<RouteReply.Summary> create(CreateRouteRequest request, RunAs runAs, long deadline) {
-        int lengthMax = TopicName.NEW_LENGTH_MAX - TopicName.DEAD_LETTER_SUFFIX.length();
+        int lengthMax = TopicName.LENGTH_MAX - TopicName.DEAD_LETTER_SUFFIX.length();
         if (request.getSourceTopic().length() > lengthMax) {
             String problem = "must have at most " + lengthMax + " characters, so that it can have a dead-letter topic";
             throw new ApiError.InvalidRequest("source_topic", problem).asException();

@@ -109,8 +109,7 @@ public final class ScheduleValidator {
     }
 
     static IndexEntry.Half half(PrepareMessageRequest request) {
-        int nameLengthMax =
-                TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
+        int nameLengthMax = TopicName.LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
         check(
                 request.getTopic().length() <= nameLengthMax,
                 "topic",

@@ -39,7 +39,7 @@ public final class ShareApi {
     private static final int MEMBER_ID_LENGTH_MAX = 64;
     private static final int TOPICS_MAX = 100;
     private static final int TOPIC_LENGTH_MAX =
-            TopicName.NEW_LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
+            TopicName.LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
 
     /** Keeps a command within one message between brokers. */
     private static final int OFFSETS_MAX = 40_000;

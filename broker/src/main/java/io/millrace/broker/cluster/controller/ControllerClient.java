@@ -12,6 +12,7 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.PartitionAllowance;
 import io.millrace.controller.metadata.BrokerState;
+import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.SecurityRejection;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -137,6 +138,7 @@ public final class ControllerClient {
             String name,
             Map<String, String> settings,
             List<String> reset,
+            ListEdits edits,
             int partitions,
             List<List<Integer>> assignment,
             PartitionAllowance allowance,
@@ -146,7 +148,16 @@ public final class ControllerClient {
                         name,
                         timeout,
                         (millis, replyTo) -> new ControllerCommand.AlterTopic(
-                                name, settings, reset, partitions, assignment, allowance, dryRun, millis, replyTo))
+                                name,
+                                settings,
+                                reset,
+                                edits,
+                                partitions,
+                                assignment,
+                                allowance,
+                                dryRun,
+                                millis,
+                                replyTo))
                 .thenApply(reply ->
                         expect(ControllerReply.TopicAltered.class, name, reply).topic());
     }

@@ -11,6 +11,9 @@ import java.util.regex.Pattern;
  * @param brokerId the broker that hosts the replica; it never changes
  */
 public record ReplicaId(String topic, long topicId, int partition, int brokerId) {
+    /** How much of a topic name {@link #group} keeps. Directory names depend on it, so it must not change. */
+    public static final int GROUP_TOPIC_LENGTH_MAX = 180;
+
     private static final Pattern FORMAT =
             Pattern.compile("(?<topic>.+)-(?<partition>\\d+)~(?<id>\\d+)@(?<broker>\\d+)");
 
@@ -24,9 +27,12 @@ public record ReplicaId(String topic, long topicId, int partition, int brokerId)
         return new ReplicaId(topic, topicId, partition, otherBrokerId);
     }
 
-    /** Returns the name of the Raft group, such as {@code orders-0~17}. It is a valid file name. */
+    /**
+     * Returns the name of the Raft group, such as {@code orders-0~17}. It is a valid file name, so a long topic name is
+     * truncated. The topic id keeps it unique.
+     */
     public String group() {
-        return topic + "-" + partition + "~" + topicId;
+        return topic.substring(0, Math.min(topic.length(), GROUP_TOPIC_LENGTH_MAX)) + "-" + partition + "~" + topicId;
     }
 
     public GroupKey groupKey() {
@@ -35,7 +41,7 @@ public record ReplicaId(String topic, long topicId, int partition, int brokerId)
 
     /** Returns the sharded entity id, such as {@code orders-0~17@2}. */
     public String entityId() {
-        return group() + "@" + brokerId;
+        return topic + "-" + partition + "~" + topicId + "@" + brokerId;
     }
 
     /**

@@ -38,7 +38,6 @@ import io.millrace.shaded.kafka.common.resource.ResourceType;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -51,6 +50,9 @@ final class AclHandlers {
 
     /** Each filter is compared with each rule. */
     private static final int FILTERS_MAX = 1_000;
+
+    /** Bounds the response to overlapping filters. */
+    private static final int REPORTED_MATCHES_MAX = 20_000;
 
     /** An entry of a request after its conversion, which has either a value or an error. */
     private record Parsed<T>(Optional<T> value, EntryError error) {
@@ -116,7 +118,7 @@ final class AclHandlers {
                 : security.createAcls(creation.build(), context);
     }
 
-    /** Reports each deleted rule under the first filter that matches it, which bounds the size of the response. */
+    /** Reports each deleted rule under the filters that match it, or under the first ones if there are too many. */
     CompletionStage<DeleteAclsResponseData> delete(DeleteAclsRequestData data, KafkaRequest request) {
         if (data.filters().size() > FILTERS_MAX) {
             throw new ApiError.InvalidRequest(
@@ -126,26 +128,25 @@ final class AclHandlers {
         List<Parsed<AclBindingFilter>> filters =
                 data.filters().stream().map(one -> Parsed.of(() -> filter(one))).toList();
         return security.deleteMatchingAcls(
-                        rule -> firstMatch(filters, toKafka(rule)).isPresent(), request.context())
+                        rule -> matching(filters, toKafka(rule)).findAny().isPresent(), request.context())
                 .thenApply(deleted -> {
                     List<DeleteAclsFilterResult> results = filters.stream()
                             .map(filter -> new DeleteAclsFilterResult()
                                     .setErrorCode(filter.error().code())
                                     .setErrorMessage(filter.error().message()))
                             .toList();
-                    deleted.stream().map(AclHandlers::toKafka).forEach(rule -> results.get(
-                                    firstMatch(filters, rule).orElseThrow())
-                            .matchingAcls()
-                            .add(DeleteAclsResponse.matchingAcl(
-                                    rule, io.millrace.shaded.kafka.common.requests.ApiError.NONE)));
+                    deleted.stream().map(AclHandlers::toKafka).forEach(rule -> matching(filters, rule)
+                            .limit(Math.max(1, REPORTED_MATCHES_MAX / deleted.size()))
+                            .forEach(index -> results.get(index)
+                                    .matchingAcls()
+                                    .add(DeleteAclsResponse.matchingAcl(
+                                            rule, io.millrace.shaded.kafka.common.requests.ApiError.NONE))));
                     return new DeleteAclsResponseData().setFilterResults(results);
                 });
     }
 
-    private static OptionalInt firstMatch(List<Parsed<AclBindingFilter>> filters, AclBinding rule) {
-        return IntStream.range(0, filters.size())
-                .filter(i -> matches(filters.get(i), rule))
-                .findFirst();
+    private static IntStream matching(List<Parsed<AclBindingFilter>> filters, AclBinding rule) {
+        return IntStream.range(0, filters.size()).filter(i -> matches(filters.get(i), rule));
     }
 
     private static boolean matches(Parsed<AclBindingFilter> filter, AclBinding rule) {

@@ -1,5 +1,7 @@
 package io.millrace.broker.listener.kafka.admin;
 
+import com.typesafe.config.ConfigValueFactory;
+import io.millrace.broker.api.admin.TopicSettingValue;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.ConfiguredValue;
 import io.millrace.broker.config.LiveSettings;
@@ -8,36 +10,44 @@ import io.millrace.partition.raft.log.Retention;
 import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
+import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsSynonym;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigType;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
- * The broker's settings as Kafka configs. Each setting appears under its own name, such as
- * {@code millrace.retention-time}. The configs that Kafka's tools read also appear under Kafka's names, read-only.
+ * The broker's settings as Kafka configs. A setting appears under Kafka's name if it has one, and otherwise under its
+ * own, such as {@code millrace.follower-read}. The caller authorizes. Thread-safe.
  */
 final class BrokerConfigs {
-    static final String PREFIX = "millrace.";
+    private static final String PREFIX = "millrace.";
 
-    /** The configs of Kafka's reassignment tool, which deletes them even if it never set them. */
-    static final Set<String> THROTTLES = Set.of(
-            "leader.replication.throttled.rate",
-            "follower.replication.throttled.rate",
-            "replica.alter.log.dirs.io.max.bytes.per.second");
+    /** Kafka's tuning configs, which are stored without effect. */
+    private static final Pattern TUNING = Pattern.compile(
+            "follower\\.replication\\.throttled\\.rate|replica\\.alter\\.log\\.dirs\\.io\\.max\\.bytes\\.per\\.second"
+                    + "|background\\.threads|num\\.(io|network|recovery|replica)\\.[a-z.]+"
+                    + "|log\\.cleaner\\.(threads|backoff|dedupe|io)[a-z.]*|sasl\\.kerberos\\.[a-z.]+");
+
+    /** Defaults for topics that change nothing, because a write needs a majority and elections are always clean. */
+    private static final Set<String> HARMLESS_DEFAULTS =
+            Set.of("min.insync.replicas=2", "unclean.leader.election.enable=true");
 
     /**
      * A Kafka config with an equivalent here.
      *
-     * @param setting our setting without the prefix, or null if the value is fixed
+     * @param setting our setting without the prefix
      */
-    private record Alias(String name, ConfigType type, @Nullable String setting, Function<BrokerSettings, ?> value) {}
+    private record Alias(String name, ConfigType type, String setting, Function<BrokerSettings, ?> value) {}
 
     private static final List<Alias> ALIASES = List.of(
             new Alias("broker.id", ConfigType.INT, "broker-id", BrokerSettings::brokerId),
@@ -83,96 +93,164 @@ final class BrokerConfigs {
                     .limits()
                     .idleTimeout()
                     .toMillis()),
-            new Alias("default.replication.factor", ConfigType.INT, null, now -> 3),
-            new Alias("min.insync.replicas", ConfigType.INT, null, now -> 1),
-            new Alias("log.cleanup.policy", ConfigType.LIST, null, now -> "delete"),
-            new Alias("log.message.timestamp.type", ConfigType.STRING, null, now -> "CreateTime"),
-            new Alias("delete.topic.enable", ConfigType.BOOLEAN, null, now -> true),
-            new Alias("unclean.leader.election.enable", ConfigType.BOOLEAN, null, now -> false));
+            new Alias(
+                    "transaction.max.timeout.ms", ConfigType.INT, "transactions.max-timeout", now -> now.transactions()
+                            .maxTimeout()
+                            .toMillis()),
+            new Alias("producer.id.expiration.ms", ConfigType.INT, "partition.producer-expiry", now -> now.partition()
+                    .producerExpiryMillis()),
+            new Alias(
+                    "leader.replication.throttled.rate",
+                    ConfigType.LONG,
+                    "reassignment.throttle",
+                    BrokerSettings::reassignmentBytesPerSecond));
 
-    private BrokerConfigs() {}
+    private static final Map<String, Alias> ALIASES_BY_NAME =
+            ALIASES.stream().collect(Collectors.toMap(Alias::name, alias -> alias));
 
-    /** Returns all configs of this broker, with their synonyms. */
-    static List<DescribeConfigsResourceResult> ofBroker(DescribeBrokerConfigResponse described, BrokerSettings now) {
-        Map<String, String> own = overrides(described, OptionalInt.of(described.getBrokerId()));
-        Map<String, String> clusterWide = overrides(described, OptionalInt.empty());
-        Map<String, DescribeConfigsResourceResult> all = new TreeMap<>();
-        for (BrokerSetting setting : described.getSettingsList()) {
-            String key = setting.getKey();
-            boolean secret = setting.getValue().equals(ConfiguredValue.HIDDEN);
-            ConfigSource source =
-                    switch (setting.getOrigin()) {
-                        case DEFAULT -> ConfigSource.DEFAULT_CONFIG;
-                        case DYNAMIC ->
-                            own.containsKey(key)
-                                    ? ConfigSource.DYNAMIC_BROKER_CONFIG
-                                    : ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG;
-                        default -> ConfigSource.STATIC_BROKER_CONFIG;
-                    };
-            var config = ConfigHandlers.config(
-                            key,
-                            secret ? null : setting.getValue(),
-                            source,
-                            secret ? ConfigType.PASSWORD : ConfigType.STRING)
-                    .setIsSensitive(secret)
-                    .setReadOnly(!setting.getLive());
-            if (source == ConfigSource.DYNAMIC_BROKER_CONFIG && clusterWide.containsKey(key)) {
-                config.synonyms()
-                        .add(ConfigHandlers.synonym(
-                                key, clusterWide.get(key), ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG));
-            }
-            all.put(key, config);
-        }
-        for (Alias alias : ALIASES) {
-            DescribeConfigsResourceResult setting = alias.setting() == null ? null : all.get(PREFIX + alias.setting());
-            ConfigSource source =
-                    setting == null ? ConfigSource.DEFAULT_CONFIG : ConfigSource.forId(setting.configSource());
-            var config = ConfigHandlers.config(
-                            alias.name(), String.valueOf(alias.value().apply(now)), source, alias.type())
-                    .setReadOnly(true)
-                    .setDocumentation(setting == null ? "A fixed value." : "The value of " + setting.name() + ".");
-            if (setting != null) {
-                config.synonyms().addAll(setting.synonyms());
-            }
-            all.put(alias.name(), config);
-        }
-        return List.copyOf(all.values());
+    private final LiveSettings live;
+
+    /** The defaults of topic settings, by the names of their broker configs. */
+    private final Map<String, TopicSettingValue> topicDefaults = new TreeMap<>();
+
+    BrokerConfigs(LiveSettings live) {
+        this.live = live;
+        TopicSettingValue.allOf(Map.of(), live.startup()).forEach(setting -> TopicConfigs.brokerName(setting.name())
+                .ifPresent(name -> topicDefaults.put(name, setting)));
     }
 
-    /** Returns the overrides that apply to all brokers. */
-    static List<DescribeConfigsResourceResult> ofCluster(DescribeBrokerConfigResponse described) {
-        return overrides(described, OptionalInt.empty()).entrySet().stream()
-                .map(one -> ConfigHandlers.config(
-                        one.getKey(), one.getValue(), ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG, ConfigType.STRING))
+    /** Returns all configs of this broker, with their synonyms. */
+    List<DescribeConfigsResourceResult> ofBroker(DescribeBrokerConfigResponse described, int brokerCount) {
+        List<DescribeConfigsResourceResult> all = new ArrayList<>();
+        for (Alias alias : ALIASES) {
+            all.add(ConfigHandlers.config(alias.name(), synonyms(alias.name()), alias.type())
+                    .setReadOnly(isReadOnly(alias.setting()))
+                    .setDocumentation("The value of " + PREFIX + alias.setting() + "."));
+        }
+        topicDefaults.forEach((name, setting) -> all.add(ConfigHandlers.config(name, synonyms(name), typeOf(name))));
+        all.add(fixed("default.replication.factor", Math.min(3, brokerCount), ConfigType.INT));
+        all.add(fixed("delete.topic.enable", true, ConfigType.BOOLEAN));
+        all.addAll(ofScope(OptionalInt.of(described.getBrokerId())));
+        ofScope(OptionalInt.empty())
+                .forEach(config -> all.add(config.setReadOnly(live.isControllerSetting(keyOf(config.name())))));
+        for (BrokerSetting setting : described.getSettingsList()) {
+            String key = LiveSettings.keyOf(setting.getKey());
+            boolean secret = setting.getValue().equals(ConfiguredValue.HIDDEN);
+            // A tool that writes all configs back must not change one setting under two names.
+            if (!setting.getLive() || nameOf(key).equals(setting.getKey())) {
+                all.add(ConfigHandlers.config(
+                                setting.getKey(),
+                                secret ? null : setting.getValue(),
+                                setting.getOrigin() == BrokerSetting.Origin.DEFAULT
+                                        ? ConfigSource.DEFAULT_CONFIG
+                                        : ConfigSource.STATIC_BROKER_CONFIG,
+                                secret ? ConfigType.PASSWORD : ConfigType.STRING)
+                        .setIsSensitive(secret)
+                        .setReadOnly(isReadOnly(key)));
+            }
+        }
+        Map<String, DescribeConfigsResourceResult> first = new TreeMap<>();
+        all.forEach(config -> first.putIfAbsent(config.name(), config));
+        return List.copyOf(first.values());
+    }
+
+    /** Returns the dynamic settings of one broker, or the cluster-wide ones. */
+    List<DescribeConfigsResourceResult> ofScope(OptionalInt broker) {
+        return live.overridesOf(broker).entrySet().stream()
+                .map(one -> {
+                    String name = nameOf(one.getKey());
+                    return ConfigHandlers.config(name, List.of(override(name, one.getValue(), broker)), typeOf(name));
+                })
                 .toList();
     }
 
-    /** Returns the dynamic settings of one broker, or the cluster-wide ones, by their full names. */
-    static Map<String, String> overrides(DescribeBrokerConfigResponse described, OptionalInt broker) {
-        Map<String, String> settings = new TreeMap<>();
-        described.getOverridesList().stream()
-                .filter(scope ->
-                        broker.equals(scope.hasBrokerId() ? OptionalInt.of(scope.getBrokerId()) : OptionalInt.empty()))
-                .forEach(scope -> scope.getSettingsMap().forEach((key, value) -> settings.put(PREFIX + key, value)));
-        return settings;
-    }
-
-    /** Returns the full name of a setting to change. It refuses Kafka's names, and names the setting to use instead. */
-    static String writableName(String name) {
-        if (THROTTLES.contains(name)) {
-            throw new Refusal(
-                    Errors.INVALID_CONFIG,
-                    name + " is not supported. Set " + PREFIX + "reassignment.throttle instead.");
-        }
-        for (Alias alias : ALIASES) {
-            if (alias.name().equals(name)) {
-                throw new Refusal(
-                        Errors.INVALID_CONFIG,
-                        name + " is read-only."
-                                + (alias.setting() == null ? "" : " Change " + PREFIX + alias.setting() + " instead."));
+    /** Returns the values of an alias or of a default for topics, in order of precedence. */
+    List<DescribeConfigsSynonym> synonyms(String name) {
+        List<DescribeConfigsSynonym> synonyms = new ArrayList<>();
+        for (OptionalInt scope : List.of(OptionalInt.of(live.startup().brokerId()), OptionalInt.empty())) {
+            String value = live.overridesOf(scope).get(keyOf(name));
+            if (value != null) {
+                synonyms.add(override(name, value, scope));
             }
         }
-        return PREFIX + LiveSettings.keyOf(name);
+        Alias alias = ALIASES_BY_NAME.get(name);
+        String value = alias == null
+                ? Objects.requireNonNull(topicDefaults.get(name)).value()
+                : String.valueOf(alias.value().apply(live.startup()));
+        boolean isStatic = alias != null && live.isConfigured(alias.setting());
+        synonyms.add(ConfigHandlers.synonym(
+                name, value, isStatic ? ConfigSource.STATIC_BROKER_CONFIG : ConfigSource.DEFAULT_CONFIG));
+        return synonyms;
+    }
+
+    /** Converts a value that was written with a unit, or as a word, to Kafka's form. */
+    private static DescribeConfigsSynonym override(String name, String text, OptionalInt scope) {
+        Alias alias = ALIASES_BY_NAME.get(name);
+        String value = text;
+        if (alias != null && !text.matches("-?[0-9]+")) {
+            var parsed = ConfigValueFactory.fromAnyRef(text).atPath(name);
+            if (alias.type() == ConfigType.BOOLEAN) {
+                value = Boolean.toString(parsed.getBoolean(name));
+            } else if (text.equals("unlimited")) {
+                value = "-1";
+            } else {
+                value = Long.toString(
+                        name.endsWith(".ms") ? parsed.getDuration(name).toMillis() : parsed.getBytes(name));
+            }
+        }
+        return ConfigHandlers.synonym(
+                name,
+                value,
+                scope.isPresent() ? ConfigSource.DYNAMIC_BROKER_CONFIG : ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG);
+    }
+
+    /** Returns the key of the dynamic setting that stores a config. */
+    String keyOf(String name) {
+        Alias alias = ALIASES_BY_NAME.get(name);
+        if (alias != null) {
+            return alias.setting();
+        }
+        // Kafka also stores the name of a topic setting on a broker, where it means nothing.
+        return topicDefaults.containsKey(name)
+                        || TopicSettingValue.NAMES.contains(name)
+                        || TUNING.matcher(name).matches()
+                ? LiveSettings.NO_EFFECT + name
+                : LiveSettings.keyOf(name);
+    }
+
+    /** Refuses a default for topics that they would not follow. */
+    void checkValue(String name, String value) {
+        TopicSettingValue fixed = ALIASES_BY_NAME.containsKey(name) ? null : topicDefaults.get(name);
+        if (fixed != null && !fixed.value().equals(value) && !HARMLESS_DEFAULTS.contains(name + "=" + value)) {
+            throw new Refusal(
+                    Errors.INVALID_REQUEST,
+                    name + " is always " + fixed.value() + ". Set " + fixed.name() + " on each topic instead.");
+        }
+    }
+
+    private static String nameOf(String key) {
+        return key.startsWith(LiveSettings.NO_EFFECT)
+                ? key.substring(LiveSettings.NO_EFFECT.length())
+                : ALIASES.stream()
+                        .filter(alias -> alias.setting().equals(key))
+                        .map(Alias::name)
+                        .findFirst()
+                        .orElse(PREFIX + key);
+    }
+
+    private ConfigType typeOf(String name) {
+        Alias alias = ALIASES_BY_NAME.get(name);
+        TopicSettingValue setting = topicDefaults.get(name);
+        return alias != null ? alias.type() : setting != null ? ConfigType.valueOf(setting.type()) : ConfigType.STRING;
+    }
+
+    private boolean isReadOnly(String key) {
+        return !LiveSettings.isLive(PREFIX + key) || live.isControllerSetting(key);
+    }
+
+    private static DescribeConfigsResourceResult fixed(String name, Object value, ConfigType type) {
+        return ConfigHandlers.config(name, value.toString(), ConfigSource.DEFAULT_CONFIG, type)
+                .setReadOnly(true);
     }
 
     private static long limit(long value) {

@@ -6,8 +6,10 @@ import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.admin.TopicSettingValue;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
@@ -30,16 +32,15 @@ import io.millrace.shaded.kafka.common.message.IncrementalAlterConfigsResponseDa
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigType;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The handlers of DescribeConfigs, AlterConfigs and IncrementalAlterConfigs, for topics, brokers and groups. */
@@ -55,25 +56,31 @@ final class ConfigHandlers {
 
     private final Apis apis;
     private final LiveSettings live;
+    private final BrokerConfigs brokers;
     private final GroupConfigs groups;
 
     ConfigHandlers(Apis apis, LiveSettings live) {
         this.apis = apis;
         this.live = live;
+        this.brokers = new BrokerConfigs(live);
         this.groups = new GroupConfigs(apis);
     }
 
     /** Returns a config that is its own first synonym, as in Kafka. */
     static DescribeConfigsResourceResult config(
             String name, @Nullable String value, ConfigSource source, ConfigType type) {
-        var config = new DescribeConfigsResourceResult()
+        return config(name, new ArrayList<>(List.of(synonym(name, value, source))), type);
+    }
+
+    /** Returns a config with the value and the source of its first synonym. */
+    static DescribeConfigsResourceResult config(String name, List<DescribeConfigsSynonym> synonyms, ConfigType type) {
+        return new DescribeConfigsResourceResult()
                 .setName(name)
-                .setValue(value)
-                .setConfigSource(source.id())
+                .setValue(synonyms.get(0).value())
+                .setConfigSource(synonyms.get(0).source())
+                .setSynonyms(synonyms)
                 .setConfigType(type.id())
                 .setDocumentation(null);
-        config.synonyms().add(synonym(name, value, source));
-        return config;
     }
 
     static DescribeConfigsSynonym synonym(String name, @Nullable String value, ConfigSource source) {
@@ -82,10 +89,8 @@ final class ConfigHandlers {
 
     CompletionStage<DescribeConfigsResponseData> describe(DescribeConfigsRequestData data, KafkaRequest request) {
         // A repeated resource is described once, so that a small request cannot cause a huge response.
-        Set<String> seen = new HashSet<>();
-        List<DescribeConfigsResource> resources = data.resources().stream()
-                .filter(resource -> seen.add(resource.resourceType() + ":" + resource.resourceName()))
-                .toList();
+        List<DescribeConfigsResource> resources = EntryRunner.distinct(
+                data.resources(), resource -> resource.resourceType() + ":" + resource.resourceName());
         return new EntryRunner(request)
                 .run(
                         resources,
@@ -118,21 +123,20 @@ final class ConfigHandlers {
         }
         return describeBroker(context)
                 .thenApply(described -> broker.isEmpty()
-                        ? BrokerConfigs.ofCluster(described)
-                        : BrokerConfigs.ofBroker(described, live.get()));
+                        ? brokers.ofScope(broker)
+                        : brokers.ofBroker(
+                                described, apis.metadata().cluster().brokers().size()));
     }
 
     private List<DescribeConfigsResourceResult> topicConfigs(String topic, RequestContext context) {
-        return apis.admin().describeTopicSettings(topic, context).stream()
-                .map(one -> {
-                    ConfigSource source = one.isOverridden() ? ConfigSource.TOPIC_CONFIG : ConfigSource.DEFAULT_CONFIG;
-                    var config = config(one.name(), one.value(), source, ConfigType.valueOf(one.type()));
-                    if (one.isOverridden() && one.defaultValue() != null) {
-                        config.synonyms().add(synonym(one.name(), one.defaultValue(), ConfigSource.DEFAULT_CONFIG));
-                    }
-                    return config.setDocumentation(one.documentation());
-                })
-                .toList();
+        requireValidName(topic);
+        return TopicConfigs.of(apis.admin().describeTopicSettings(topic, context), brokers);
+    }
+
+    private static void requireValidName(String topic) {
+        TopicName.validationError(topic).ifPresent(problem -> {
+            throw new Refusal(Errors.INVALID_TOPIC_EXCEPTION, problem);
+        });
     }
 
     private static List<DescribeConfigsResourceResult> selected(
@@ -217,41 +221,60 @@ final class ConfigHandlers {
                 default -> throw unsupported(alteration.type());
             };
         };
-        return new EntryRunner(request).change(alterations, step, result);
+        // Kafka reports an invalid broker config as an invalid request.
+        return new EntryRunner(request)
+                .change(
+                        alterations,
+                        step,
+                        (alteration, error) -> result.apply(
+                                alteration,
+                                alteration.type() == ConfigResource.Type.BROKER.id()
+                                        ? error.mapping(ApiError.InvalidRequest.class, Errors.INVALID_REQUEST)
+                                                .mapping(ApiError.UnknownBroker.class, Errors.INVALID_REQUEST)
+                                        : error));
     }
 
     private CompletionStage<AlterTopicResponse> alterTopic(
             Alteration alteration, boolean validateOnly, RequestContext context) {
-        Function<String, Optional<String>> lists =
-                name -> apis.admin().describeTopicSettings(alteration.name(), context).stream()
-                        .filter(one -> one.name().equals(name) && ConfigType.valueOf(one.type()) == ConfigType.LIST)
-                        .map(TopicSettingValue::value)
-                        .findFirst();
+        if (alteration.name().isEmpty()) {
+            throw new Refusal(Errors.INVALID_REQUEST, "The name of the topic is empty.");
+        }
+        requireValidName(alteration.name());
         ConfigChange change = new ConfigChange();
-        alteration.operations().forEach(one -> change.add(one.name(), one.type(), one.value(), lists));
+        alteration.operations().forEach(one -> change.addAllowingLists(one.name(), one.type(), one.value()));
         if (!alteration.incremental()) {
             change.resetOthers(TopicSettingValue.NAMES.stream());
         }
+        for (String name : change.set().keySet()) {
+            if (!TopicSettingValue.NAMES.contains(name)) {
+                throw new Refusal(Errors.INVALID_CONFIG, "Unknown topic config name: " + name);
+            }
+        }
+        // MirrorMaker deletes every config that has its default in the source cluster, including unknown ones.
+        change.reset().retainAll(TopicSettingValue.NAMES);
         AlterTopicRequest request = AlterTopicRequest.newBuilder()
                 .setName(alteration.name())
                 .putAllSettings(change.set())
                 .addAllResetSettings(change.reset())
                 .setLeaderWaitMillis(0)
                 .build();
-        return apis.admin().alterTopic(request, validateOnly, context);
+        return apis.admin()
+                .alterTopic(
+                        request, change.values(OpType.APPEND), change.values(OpType.SUBTRACT), validateOnly, context);
     }
 
     private CompletionStage<AlterBrokerConfigResponse> alterBroker(
             Alteration alteration, boolean validateOnly, RequestContext context) {
         OptionalInt broker = brokerOf(alteration.name());
         ConfigChange change = new ConfigChange();
-        alteration.operations().stream()
-                .filter(one -> one.type() != OpType.DELETE || !BrokerConfigs.THROTTLES.contains(one.name()))
-                .forEach(one -> change.add(
-                        BrokerConfigs.writableName(one.name()), one.type(), one.value(), name -> Optional.empty()));
+        for (Operation one : alteration.operations()) {
+            change.add(brokers.keyOf(one.name()), one.type(), one.value());
+            if (one.type() == OpType.SET) {
+                brokers.checkValue(one.name(), String.valueOf(one.value()));
+            }
+        }
         if (!alteration.incremental()) {
-            change.resetOthers(apis.clusterAdmin().overriddenSettings(broker, context).stream()
-                    .map(name -> BrokerConfigs.PREFIX + name));
+            change.resetOthers(apis.clusterAdmin().overriddenSettings(broker, context).stream());
         }
         AlterBrokerConfigRequest.Builder request = AlterBrokerConfigRequest.newBuilder()
                 .putAllSettings(change.set())
@@ -263,7 +286,7 @@ final class ConfigHandlers {
     private CompletionStage<Void> alterGroup(Alteration alteration, boolean validateOnly, RequestContext context) {
         ConfigChange change = new ConfigChange();
         for (Operation one : alteration.operations()) {
-            change.add(one.name(), one.type(), one.value(), name -> Optional.empty());
+            change.add(one.name(), one.type(), one.value());
         }
         if (!alteration.incremental()) {
             change.resetOthers(GroupConfigs.names());

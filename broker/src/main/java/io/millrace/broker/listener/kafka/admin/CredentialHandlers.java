@@ -23,6 +23,8 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
@@ -50,12 +52,17 @@ final class CredentialHandlers {
     CompletionStage<DescribeUserScramCredentialsResponseData> describe(
             DescribeUserScramCredentialsRequestData data, KafkaRequest request) {
         Map<String, Map<ScramMechanism, Integer>> known = security.describeCredentials(request.context());
-        Stream<String> users = data.users() == null || data.users().isEmpty()
+        List<UserName> named = Objects.requireNonNullElse(data.users(), List.of());
+        Set<String> duplicates = EntryRunner.duplicates(named, UserName::name);
+        Stream<String> users = named.isEmpty()
                 ? known.keySet().stream()
-                : data.users().stream().map(UserName::name).distinct();
+                : named.stream().map(UserName::name).distinct();
         return CompletableFuture.completedFuture(new DescribeUserScramCredentialsResponseData()
                 .setErrorMessage(null)
-                .setResults(users.map(user -> described(user, known.get(user))).toList()));
+                .setResults(users.map(user -> duplicates.contains(user)
+                                ? described(user, Map.of()).setErrorCode(Errors.DUPLICATE_RESOURCE.code())
+                                : described(user, known.get(user)))
+                        .toList()));
     }
 
     private static DescribeUserScramCredentialsResult described(

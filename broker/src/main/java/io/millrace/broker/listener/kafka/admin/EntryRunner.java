@@ -55,6 +55,12 @@ final class EntryRunner {
         return entries.stream().map(key).filter(one -> !seen.add(one)).collect(Collectors.toSet());
     }
 
+    /** Returns the first entry for each key. */
+    static <E> List<E> distinct(Collection<E> entries, Function<E, String> key) {
+        Set<String> seen = new HashSet<>();
+        return entries.stream().filter(entry -> seen.add(key.apply(entry))).toList();
+    }
+
     /** Runs entries that have no result except their error, which is {@link EntryError#NONE} for a success. */
     <E, T, R> CompletionStage<List<R>> change(
             Collection<E> entries, Step<E, T> step, BiFunction<E, EntryError, R> result) {

@@ -69,6 +69,7 @@ final class PartitionHandlers {
                 .thenApply(local -> new DescribeLogDirsResponseData()
                         .setResults(List.of(new DescribeLogDirsResult()
                                 .setLogDir(local.directory().toString())
+                                .setTotalBytes(local.totalBytes())
                                 .setUsableBytes(local.freeBytes())
                                 .setTopics(PartitionEntry.byTopic(
                                         local.replicas().stream()
@@ -108,9 +109,11 @@ final class PartitionHandlers {
 
     private CompletionStage<Void> elect(PartitionEntry entry, byte type, RequestContext context) {
         if (type != ElectionType.PREFERRED.value) {
-            throw new Refusal(
-                    Errors.INVALID_REQUEST,
-                    "Only preferred elections are supported. An unclean election could lose acknowledged records; restart a majority of the replicas instead.");
+            throw admin.hasLeader(entry.topic(), entry.partition(), context)
+                    ? new Refusal(Errors.ELECTION_NOT_NEEDED, "The partition has a leader.")
+                    : new Refusal(
+                            Errors.ELIGIBLE_LEADERS_NOT_AVAILABLE,
+                            "An unclean election could lose acknowledged records. Restart a majority of the replicas.");
         }
         return admin.electPreferredLeader(entry.topic(), entry.partition(), context)
                 .thenAccept(transferred -> {

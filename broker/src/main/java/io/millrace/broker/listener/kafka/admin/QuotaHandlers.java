@@ -21,6 +21,7 @@ import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.quota.ClientQuotaEntity;
 import io.millrace.shaded.kafka.common.requests.DescribeClientQuotasRequest;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,9 @@ import org.jspecify.annotations.Nullable;
 final class QuotaHandlers {
     private static final String PRODUCE_RATE = "producer_byte_rate";
     private static final String FETCH_RATE = "consumer_byte_rate";
+
+    /** Operators such as Strimzi remove each quota that they do not set. */
+    private static final Set<String> UNSUPPORTED = Set.of("request_percentage", "controller_mutation_rate");
 
     private final SecurityApi security;
 
@@ -117,10 +121,13 @@ final class QuotaHandlers {
 
     private CompletionStage<AlterQuotaResponse> apply(
             AlterQuotaRequest change, boolean validateOnly, RequestContext context) {
-        if (!validateOnly) {
+        boolean isEmpty = !change.hasProduceBytesPerSecond() && !change.hasFetchBytesPerSecond();
+        if (!validateOnly && !isEmpty) {
             return security.alterQuota(change, context);
         }
-        security.validateQuota(change, context);
+        // The API refuses an empty change, but it must still be authorized.
+        security.validateQuota(
+                isEmpty ? change.toBuilder().setFetchBytesPerSecond(0).build() : change, context);
         return CompletableFuture.completedFuture(AlterQuotaResponse.getDefaultInstance());
     }
 
@@ -137,7 +144,13 @@ final class QuotaHandlers {
         }
         AlterQuotaRequest.Builder change = AlterQuotaRequest.newBuilder()
                 .setPrincipal((user == null ? Principal.ANY_USER : Principal.user(user)).toString());
+        if (!EntryRunner.duplicates(entry.ops(), OpData::key).isEmpty()) {
+            throw invalid("The request changes a quota more than once.");
+        }
         for (OpData op : entry.ops()) {
+            if (op.remove() && UNSUPPORTED.contains(op.key())) {
+                continue;
+            }
             switch (op.key()) {
                 case PRODUCE_RATE -> change.setProduceBytesPerSecond(rate(op));
                 case FETCH_RATE -> change.setFetchBytesPerSecond(rate(op));
@@ -153,8 +166,8 @@ final class QuotaHandlers {
     private static long rate(OpData op) {
         if (op.remove()) {
             return 0;
-        } else if (op.value() < 1 || op.value() % 1 != 0) {
-            throw invalid(op.key() + " is " + op.value() + ", but must be a positive whole number.");
+        } else if (op.value() < 1 || op.value() > (double) Long.MAX_VALUE || op.value() % 1 != 0) {
+            throw invalid(op.key() + " is " + op.value() + ", but must be a positive 64-bit integer.");
         }
         return (long) op.value();
     }

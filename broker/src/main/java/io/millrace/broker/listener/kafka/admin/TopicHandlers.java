@@ -38,12 +38,10 @@ import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData.DeletableTopicResult;
 import io.millrace.shaded.kafka.common.message.DeleteTopicsResponseData.DeletableTopicResultCollection;
 import io.millrace.shaded.kafka.common.protocol.Errors;
-import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
@@ -64,9 +62,11 @@ final class TopicHandlers {
     private final Apis apis;
     private final TopicIds topicIds;
     private final LiveSettings live;
+    private final BrokerConfigs brokerConfigs;
 
     TopicHandlers(Apis apis, LiveSettings live) {
         this.live = live;
+        this.brokerConfigs = new BrokerConfigs(live);
         this.apis = apis;
         this.topicIds = new TopicIds(apis.clusterId());
     }
@@ -82,7 +82,7 @@ final class TopicHandlers {
                         Math.max(topic.numPartitions(), topic.assignments().size()))
                 .map(count -> count > 0 ? count : live.get().defaultPartitions())
                 .sum();
-        if (partitions > CREATED_PARTITIONS_MAX && data.topics().size() > 1) {
+        if (partitions > CREATED_PARTITIONS_MAX) {
             throw new ApiError.PolicyViolation("the request creates " + partitions + " partitions; the limit is "
                             + CREATED_PARTITIONS_MAX + ". Send smaller requests")
                     .asException();
@@ -90,7 +90,7 @@ final class TopicHandlers {
         Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatableTopic::name);
         return new EntryRunner(request, data.timeoutMs())
                 .run(
-                        data.topics(),
+                        EntryRunner.distinct(data.topics(), CreatableTopic::name),
                         (topic, context) -> {
                             requireUnique(topic.name(), duplicates);
                             CreateTopicRequest creation = creation(topic);
@@ -98,12 +98,36 @@ final class TopicHandlers {
                                     .createTopic(creation, data.validateOnly(), context)
                                     .thenApply(response -> created(creation, response.getTopic(), data.validateOnly()));
                         },
-                        (topic, error) -> new CreatableTopicResult()
-                                .setName(topic.name())
-                                .setErrorCode(error.code())
-                                .setErrorMessage(error.message()))
+                        (topic, error) -> notCreated(topic.name(), error, duplicates, request))
                 .thenApply(results -> new CreateTopicsResponseData()
                         .setTopics(new CreatableTopicResultCollection(results.iterator())));
+    }
+
+    /** As in Kafka, an existing topic takes precedence over invalid arguments. Applications match that message. */
+    private CreatableTopicResult notCreated(
+            String name, EntryError error, Set<String> duplicates, KafkaRequest request) {
+        boolean exists =
+                switch (error.error()) {
+                    case TOPIC_ALREADY_EXISTS -> true;
+                    case INVALID_REQUEST,
+                            INVALID_CONFIG,
+                            INVALID_PARTITIONS,
+                            INVALID_REPLICATION_FACTOR,
+                            INVALID_REPLICA_ASSIGNMENT ->
+                        !duplicates.contains(name)
+                                && visibleId(name, request.context()).isPresent();
+                    default -> false;
+                };
+        return new CreatableTopicResult()
+                .setName(name)
+                .setErrorCode(exists ? Errors.TOPIC_ALREADY_EXISTS.code() : error.code())
+                .setErrorMessage(exists ? "Topic '" + name + "' already exists." : error.message());
+    }
+
+    private Optional<Uuid> visibleId(String name, RequestContext context) {
+        return apis.access().visibleTopics(context).test(name)
+                ? apis.metadata().topic(name, context).map(topic -> topicIds.toUuid(topic.id()))
+                : Optional.empty();
     }
 
     private static CreateTopicRequest creation(CreatableTopic topic) {
@@ -117,7 +141,7 @@ final class TopicHandlers {
             throw new Refusal(
                     Errors.INVALID_REQUEST,
                     "With an assignment, the partition count and the replication factor must be -1.");
-        } else if (topic.numPartitions() == 0) {
+        } else if (topic.numPartitions() == 0 && topic.replicationFactor() != 0) {
             throw new Refusal(
                     Errors.INVALID_PARTITIONS, "The partition count is 0. Use at least 1, or -1 for the default.");
         } else if (topic.replicationFactor() == 0) {
@@ -137,21 +161,22 @@ final class TopicHandlers {
             creation.addAssignmentBuilder().addAllBrokers(replicas.brokerIds());
         }
         topic.configs()
-                .forEach(config ->
-                        creation.putSettings(config.name(), ConfigChange.requireValue(config.name(), config.value())));
+                .forEach(config -> creation.putSettings(
+                        config.name(),
+                        ConfigChange.requireValue(config.name(), config.value(), Errors.INVALID_CONFIG)));
         return creation.build();
     }
 
     private CreatableTopicResult created(CreateTopicRequest creation, Topic topic, boolean validateOnly) {
-        List<CreatableTopicConfigs> configs = new ArrayList<>();
-        for (TopicSettingValue one : TopicSettingValue.allOf(topic.getSettingsMap(), live.get())) {
-            boolean overridden =
-                    creation.containsSettings(one.name()) || !one.value().equals(one.defaultValue());
-            configs.add(new CreatableTopicConfigs()
-                    .setName(one.name())
-                    .setValue(one.value())
-                    .setConfigSource((overridden ? ConfigSource.TOPIC_CONFIG : ConfigSource.DEFAULT_CONFIG).id()));
-        }
+
+        List<CreatableTopicConfigs> configs =
+                TopicConfigs.of(TopicSettingValue.ofNewTopic(creation.getSettingsMap(), live.get()), brokerConfigs)
+                        .stream()
+                        .map(one -> new CreatableTopicConfigs()
+                                .setName(one.name())
+                                .setValue(one.value())
+                                .setConfigSource(one.configSource()))
+                        .toList();
         return new CreatableTopicResult()
                 .setName(topic.getName())
                 .setTopicId(validateOnly ? Uuid.ZERO_UUID : topicIds.toUuid(topic.getId()))
@@ -162,17 +187,24 @@ final class TopicHandlers {
     }
 
     CompletionStage<DeleteTopicsResponseData> deleteTopics(DeleteTopicsRequestData data, KafkaRequest request) {
-        Set<String> seen = new HashSet<>();
+
         List<DeleteTopicState> topics = Stream.concat(
                         data.topics().stream(),
                         data.topicNames().stream().map(name -> new DeleteTopicState().setName(name)))
-                .filter(topic -> seen.add(topic.toString()))
                 .toList();
+        Set<String> duplicates = EntryRunner.duplicates(topics, DeleteTopicState::toString);
         return new EntryRunner(request, data.timeoutMs())
                 .run(
-                        topics,
-                        (topic, context) -> delete(topic, context).thenApply(name -> deleted(topic, EntryError.NONE)
-                                .setName(name)),
+                        EntryRunner.distinct(topics, DeleteTopicState::toString),
+                        (topic, context) -> {
+                            requireUnique(topic.toString(), duplicates);
+                            Uuid id = topic.name() == null
+                                    ? topic.topicId()
+                                    : visibleId(topic.name(), context).orElse(Uuid.ZERO_UUID);
+                            return delete(topic, context).thenApply(name -> deleted(topic, EntryError.NONE)
+                                    .setName(name)
+                                    .setTopicId(id));
+                        },
                         (topic, error) -> deleted(
                                 topic,
                                 topic.name() == null
@@ -210,7 +242,7 @@ final class TopicHandlers {
         Set<String> duplicates = EntryRunner.duplicates(data.topics(), CreatePartitionsTopic::name);
         return new EntryRunner(request, data.timeoutMs())
                 .change(
-                        data.topics(),
+                        EntryRunner.distinct(data.topics(), CreatePartitionsTopic::name),
                         (topic, context) -> {
                             requireUnique(topic.name(), duplicates);
                             return apis.cluster()
@@ -222,6 +254,8 @@ final class TopicHandlers {
                                     .thenCompose(known -> apis.admin()
                                             .alterTopic(
                                                     expansion(topic, known.getTopics(0)),
+                                                    Map.of(),
+                                                    Map.of(),
                                                     data.validateOnly(),
                                                     context));
                         },
@@ -245,6 +279,11 @@ final class TopicHandlers {
                 .setPartitions(topic.count())
                 .setLeaderWaitMillis(LEADER_WAIT_MILLIS);
         if (topic.assignments() != null) {
+            if (topic.assignments().isEmpty()) {
+                throw new Refusal(
+                        Errors.INVALID_REPLICA_ASSIGNMENT,
+                        "The assignment is empty. List each new partition, or send null.");
+            }
             topic.assignments()
                     .forEach(replicas -> expansion.addAssignmentBuilder().addAllBrokers(replicas.brokerIds()));
         }

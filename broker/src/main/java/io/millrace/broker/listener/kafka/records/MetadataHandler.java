@@ -57,6 +57,7 @@ final class MetadataHandler {
             Operation.DESCRIBE,
             Operation.DESCRIBE_CONFIGS,
             Operation.ALTER_CONFIGS,
+            Operation.CLUSTER_ACTION,
             Operation.IDEMPOTENT_WRITE);
 
     private final Apis apis;

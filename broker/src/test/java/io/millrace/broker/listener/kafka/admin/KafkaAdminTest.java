@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -206,7 +207,7 @@ class KafkaAdminTest {
         assertThat(admin.listTopics().names().get()).doesNotContain("never");
         assertThat(describe("unchanged").partitions()).hasSize(1);
         assertThat(overrides(topic)).isEmpty();
-        assertThat(configs(BROKER).get(MILLRACE_RETENTION).isDefault()).isTrue();
+        assertThat(configs(BROKER).get("log.retention.ms").isDefault()).isTrue();
         assertThat(quotas(ClientQuotaFilter.all())).doesNotContainKey(user("never"));
         assertThat(Files.readString(directory.resolve("audit.log")))
                 .contains("unchanged")
@@ -290,10 +291,6 @@ class KafkaAdminTest {
         assertThat(elected.get(partitions.get(4))).containsInstanceOf(UnknownTopicOrPartitionException.class);
         assertThat(admin.electLeaders(ElectionType.PREFERRED, null).partitions().get())
                 .doesNotContainKey(partitions.get(0));
-        assertFails(
-                admin.electLeaders(ElectionType.UNCLEAN, Set.of(partitions.get(0)))
-                        .all(),
-                InvalidRequestException.class);
 
         var moved = admin.alterPartitionReassignments(Map.of(
                         partitions.get(0), to(1),
@@ -381,7 +378,7 @@ class KafkaAdminTest {
     @Test
     void brokerSettingsAppearUnderKafkasNames() throws Exception {
         alter(ALL_BROKERS, set("millrace.default-partitions", "2")).get();
-        alter(BROKER, set("millrace.default-partitions", "5")).get();
+        alter(BROKER, set("num.partitions", "5")).get();
         Config configs = configs(BROKER);
         Config clusterWide = configs(ALL_BROKERS);
         // kafka-reassign-partitions deletes the throttles after every reassignment.
@@ -394,26 +391,78 @@ class KafkaAdminTest {
         }
 
         assertThat(configs.get("num.partitions").value()).isEqualTo("5");
-        assertThat(configs.get("millrace.default-partitions").synonyms())
+        assertThat(configs.get("num.partitions").synonyms())
                 .extracting(ConfigEntry.ConfigSynonym::value, ConfigEntry.ConfigSynonym::source)
                 .containsExactly(
                         tuple("5", ConfigSource.DYNAMIC_BROKER_CONFIG),
-                        tuple("2", ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG));
+                        tuple("2", ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG),
+                        tuple("1", ConfigSource.DEFAULT_CONFIG));
         assertThat(clusterWide.entries()).extracting(ConfigEntry::value).containsExactly("2");
         assertThat(configs.entries())
                 .filteredOn(ConfigEntry::isSensitive)
                 .isNotEmpty()
                 .allMatch(entry -> entry.value() == null);
-        assertThat(configs.entries())
-                .filteredOn(entry ->
-                        entry.documentation() != null && entry.documentation().equals("A fixed value."))
-                .as("an alias of a setting that does not exist would be among them")
-                .hasSize(6);
+        assertThat(configs.get("default.replication.factor").value()).isEqualTo("1");
         assertThat(configs(BROKER).get("num.partitions").isDefault()).isTrue();
-        assertFails(alter(BROKER, set("log.retention.ms", "1")), InvalidConfigurationException.class)
-                .hasMessageContaining(MILLRACE_RETENTION);
+
         assertThat(configs(new ConfigResource(ConfigResource.Type.GROUP, "any")).entries())
                 .isEmpty();
+    }
+
+    @Test
+    void writableBrokerConfigsCanBeWrittenBack() throws Exception {
+        Map<String, String> before = writableBrokerConfigs();
+        alter(
+                        BROKER,
+                        before.keySet().stream()
+                                .map(name -> set(name, before.get(name)))
+                                .toArray(AlterConfigOp[]::new))
+                .get();
+        Map<String, String> writtenBack = writableBrokerConfigs();
+        alter(
+                        BROKER,
+                        set(MILLRACE_RETENTION, "1h"),
+                        set("leader.replication.throttled.rate", "1000"),
+                        set("follower.replication.throttled.rate", "1000"))
+                .get();
+        Map<String, String> changed = writableBrokerConfigs();
+        alter(
+                        BROKER,
+                        changed.keySet().stream()
+                                .map(name -> op(name, null, OpType.DELETE))
+                                .toArray(AlterConfigOp[]::new))
+                .get();
+
+        assertThat(writtenBack).isEqualTo(before);
+        assertThat(changed)
+                .containsEntry("log.retention.ms", "3600000")
+                .containsEntry("leader.replication.throttled.rate", "1000")
+                .containsEntry("follower.replication.throttled.rate", "1000");
+        assertFails(alter(BROKER, set("num.io.threads", "1".repeat(5_000))), InvalidRequestException.class);
+    }
+
+    private static Map<String, String> writableBrokerConfigs() throws Exception {
+        return configs(BROKER).entries().stream()
+                .filter(entry -> !entry.isReadOnly())
+                .collect(Collectors.toMap(ConfigEntry::name, ConfigEntry::value));
+    }
+
+    @Test
+    void concurrentAppendsAreAllApplied() throws Exception {
+        ConfigResource topic = create("appended");
+        String name = "leader.replication.throttled.replicas";
+        List<KafkaFuture<Void>> appends = new ArrayList<>();
+        try (Admin other = Admin.create(properties(TestBroker.ADMIN))) {
+            other.listTopics().names().get();
+            for (int i = 0; i < 20; i++) {
+                appends.add((i % 2 == 0 ? admin : other)
+                        .incrementalAlterConfigs(Map.of(topic, List.of(op(name, i + ":1", OpType.APPEND))))
+                        .all());
+            }
+            KafkaFuture.allOf(appends.toArray(KafkaFuture<?>[]::new)).get();
+        }
+
+        assertThat(overrides(topic).get(name).split(",", -1)).hasSize(20);
     }
 
     // ACLs, quotas and credentials
@@ -424,15 +473,9 @@ class KafkaAdminTest {
         AclBinding prefixed = allow("reader", AclOperation.WRITE, ResourceType.TOPIC, "logs-", PatternType.PREFIXED);
         AclBinding wildcard = allow("reader", AclOperation.DESCRIBE, ResourceType.TOPIC, "*", PatternType.LITERAL);
         AclBinding cluster = onCluster("reader", AclOperation.DESCRIBE);
-        AclBinding token =
-                allow("reader", AclOperation.DESCRIBE, ResourceType.DELEGATION_TOKEN, "t", PatternType.LITERAL);
-        AclBinding action = onCluster("reader", AclOperation.CLUSTER_ACTION);
 
-        var created = admin.createAcls(List.of(literal, token, prefixed, wildcard, cluster, action))
-                .values();
+        admin.createAcls(List.of(literal, prefixed, wildcard, cluster)).all().get();
 
-        assertFails(created.get(token), InvalidRequestException.class).hasMessageContaining("DELEGATION_TOKEN");
-        assertFails(created.get(action), InvalidRequestException.class).hasMessageContaining("CLUSTER_ACTION");
         assertThat(acls(filter("reader", "logs-a", PatternType.MATCH)))
                 .containsExactlyInAnyOrder(literal, prefixed, wildcard);
         assertThat(acls(filter("reader", "logs-", PatternType.ANY))).containsExactly(prefixed);
