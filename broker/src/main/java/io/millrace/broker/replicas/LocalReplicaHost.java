@@ -224,10 +224,7 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         ? FlushPolicy.COMMIT
                         : topicSettings.flush(),
                 retention(topicSettings),
-                // As in Kafka, a minimum above the replication factor requires all replicas.
-                Math.min(
-                        topicSettings.minInSyncReplicas(),
-                        topic.targetReplicas(id.partition()).size()),
+                topic.minInSyncReplicas(id.partition(), topicSettings.minInSyncReplicas()),
                 topicSettings
                         .deduplication()
                         .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),

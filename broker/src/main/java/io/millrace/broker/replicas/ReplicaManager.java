@@ -233,8 +233,8 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
             int number = partition;
             // The number of replicas caps min.insync.replicas.
             boolean isResized = before.filter(known -> known.hasPartition(number)
-                            && known.targetReplicas(number).size()
-                                    != topic.targetReplicas(number).size())
+                            && known.minInSyncReplicas(number, Integer.MAX_VALUE)
+                                    != topic.minInSyncReplicas(number, Integer.MAX_VALUE))
                     .isPresent();
             boolean isKnown = assigned.contains(replica)
                     && before.flatMap(known -> known.reassignment(number)).equals(reassignment);

@@ -61,7 +61,12 @@ final class SequenceGaps {
     /** The number of batches without an outcome. The limits on requests bound its size. */
     private final Map<Key, Integer> inFlight = new HashMap<>();
 
-    /** Runs a write. Returns its outcome, which is a failed stage if the write throws. */
+    /** Whether a failure is missing from the gaps. Only a retry is then known to be its producer's oldest batch. */
+private boolean isIncomplete;
+
+synchronized void onUntrackedFailure() { isIncomplete = true; }
+
+/** Runs a write. Returns its outcome, which is a failed stage if the write throws. */
     <T> CompletionStage<T> track(Key key, Bytes batches, Function<SequencePolicy, CompletionStage<T>> write) {
         ProducerBatch batch = producerBatch(batches);
         CompletionStage<T> outcome;
@@ -96,7 +101,8 @@ final class SequenceGaps {
     private synchronized SequencePolicy onStarted(Key key, ProducerBatch batch) {
         Gap gap = gaps.get(key);
         boolean alone = inFlight.merge(key, 1, Integer::sum) == 1;
-        return alone && (gap == null || !gap.precedes(batch)) ? SequencePolicy.KAFKA_RESUME : SequencePolicy.KAFKA;
+        boolean overtakes = isIncomplete ? gap == null || !gap.failed().equals(batch) : gap != null && gap.precedes(batch);
+return alone && !overtakes ? SequencePolicy.KAFKA_RESUME : SequencePolicy.KAFKA;
     }
 
     private synchronized void onFinished(Key key) {
@@ -125,7 +131,7 @@ final class SequenceGaps {
         if (key.topic().length() <= TopicName.LENGTH_MAX) {
             gaps.put(key, new Gap(batch, error, 0));
             if (gaps.size() > PARTITIONS_MAX) {
-                gaps.remove(gaps.keySet().iterator().next());
+                gaps.remove(gaps.keySet().iterator().next()); isIncomplete = true;
             }
         }
         return error;

@@ -71,7 +71,10 @@ public final class WriteContext {
         }
     }
 
-    SequenceGaps sequenceGaps() {
+    /** Records that the listener has refused a batch itself, with an error that its producer retries. */
+public void onBatchRefused() { sequenceGaps.onUntrackedFailure(); }
+
+SequenceGaps sequenceGaps() {
         return sequenceGaps;
     }
 

@@ -79,6 +79,7 @@ final class ProduceHandler {
                     result.setErrorCode(Errors.INVALID_REQUIRED_ACKS.code());
                 } else if (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
                     result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
+                    request.writes().onBatchRefused();
                 } else if (transactional && transaction.isEmpty()) {
                     result.setErrorCode(Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code());
                 } else {
