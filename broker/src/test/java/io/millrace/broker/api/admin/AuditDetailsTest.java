@@ -1,0 +1,11 @@
+package io.millrace.broker.api.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.api.Test;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+class AuditDetailsTest {
+@Test void onlyDynamicBrokerSettingsShowTheirValues() {
+var request = AlterBrokerConfigRequest.newBuilder().putSettings("retention-time", "7d").putSettings("millrace.security.password", "secret").build();
+
+assertThat(AuditDetails.of(request).toString()).contains("retention-time=7d").doesNotContain("secret");
+}}
