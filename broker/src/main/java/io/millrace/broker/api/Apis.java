@@ -261,7 +261,8 @@ public record Apis(
                         timeouts),
                 groups,
                 new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
-                new ClassicGroupApi(access, backend.topics(), backend.groups(), leaders, timeouts),
+                new ClassicGroupApi(
+                        access, backend.topics(), backend.groups(), leaders, timeouts, settings.kafkaConsumers()),
                 new GroupOffsetsApi(access, backend.topics(), backend.groups(), commits, timeouts),
                 consume,
                 QueueApis.create(shares),

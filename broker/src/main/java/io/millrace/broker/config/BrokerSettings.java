@@ -108,8 +108,12 @@ public record BrokerSettings(
     /** An address that the broker listens on, with the keys of the settings (below {@code millrace}) that define it. */
     public record ListenAddress(String hostKey, String portKey, HostPort address) {}
 
-    /** The timeouts that the broker sets for members that use Kafka's consumer protocol (KIP-848). */
-    public record KafkaConsumers(Duration sessionTimeout, Duration heartbeatInterval) {}
+    /** The timeouts that the broker sets for KIP-848 members, and the range that classic members may choose from. */
+    public record KafkaConsumers(
+            Duration sessionTimeout,
+            Duration heartbeatInterval,
+            Duration classicSessionTimeoutMin,
+            Duration classicSessionTimeoutMax) {}
 
     /**
      * The settings of the transaction coordinator.

@@ -186,10 +186,14 @@ final class SettingsReader {
     private BrokerSettings.KafkaConsumers kafkaConsumers() {
         Duration session = config.durationBetween(
                 "groups.consumer.session-timeout", Duration.ofSeconds(1), Duration.ofMinutes(30));
+        Duration classicMin =
+                config.durationBetween("groups.min-session-timeout", Duration.ofMillis(100), Duration.ofMinutes(30));
         return new BrokerSettings.KafkaConsumers(
                 session,
                 config.durationBetween(
-                        "groups.consumer.heartbeat-interval", Duration.ofMillis(10), session.dividedBy(2)));
+                        "groups.consumer.heartbeat-interval", Duration.ofMillis(10), session.dividedBy(2)),
+                classicMin,
+                config.durationBetween("groups.max-session-timeout", classicMin, Duration.ofDays(1)));
     }
 
     private BrokerSettings.LeaderBalance leaderBalance() {

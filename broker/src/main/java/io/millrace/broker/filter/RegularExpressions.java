@@ -9,10 +9,10 @@ import java.util.regex.MatchResult;
 /**
  * The validation of regular expressions, which are untrusted input. RE2/J matches in linear time, but it
  * expands counted repetitions, and nested ones multiply: {@code ((a{1000}){1000}){1000}} would exhaust the heap. The
- * product of the counts is therefore limited.
+ * product of the counts that can be nested is therefore limited.
  */
 public final class RegularExpressions {
-    private static final int REPETITIONS_MAX = 100;
+    private static final int REPETITIONS_MAX = 255;
     /**
      * Matches counted repetitions. It also matches literal braces in character classes or after a backslash, which only
      * makes the check stricter.
@@ -27,12 +27,17 @@ public final class RegularExpressions {
 
     /** Returns why the pattern is invalid, or empty if it is valid. */
     public static Optional<String> validate(String pattern) {
-        BigInteger repetitions = COUNTED.matcher(pattern)
-                .results()
-                .map(RegularExpressions::count)
-                .reduce(BigInteger.ONE, BigInteger::multiply);
-        if (repetitions.compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0) {
-            return Optional.of("the product of the repetition counts exceeds " + REPETITIONS_MAX);
+        BigInteger nested = BigInteger.ONE;
+        BigInteger innermost = BigInteger.ONE;
+        for (MatchResult counted : COUNTED.matcher(pattern).results().toList()) {
+            if (counted.start() > 0 && endsSingleCharacter(pattern.charAt(counted.start() - 1))) {
+                innermost = innermost.max(count(counted));
+            } else {
+                nested = nested.multiply(count(counted));
+            }
+        }
+        if (nested.multiply(innermost).compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0) {
+            return Optional.of("the product of nested repetition counts exceeds " + REPETITIONS_MAX);
         }
         if (IGNORES_CASE.matcher(pattern).find()
                 && (pattern.contains("\\x{") || pattern.chars().anyMatch(c -> c >= FIRST_UNFOLDABLE))) {
@@ -44,6 +49,11 @@ public final class RegularExpressions {
         } catch (PatternSyntaxException e) {
             return Optional.of(String.valueOf(e.getMessage()));
         }
+    }
+
+    /** E can end an empty quotation, after which a count applies to whatever precedes the quotation. */
+    private static boolean endsSingleCharacter(char last) {
+        return last == ']' || last == '.' || (Character.isLetterOrDigit(last) && last != 'E');
     }
 
     private static BigInteger count(MatchResult counted) {

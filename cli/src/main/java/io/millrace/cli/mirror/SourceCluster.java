@@ -155,6 +155,7 @@ final class SourceCluster implements AutoCloseable {
         return await(admin.listGroups().all()).stream()
                 .filter(group -> Set.of("", "consumer", "streams").contains(group.protocol()))
                 .map(GroupListing::groupId)
+                .filter(group -> !group.isEmpty())
                 .toList();
     }
 

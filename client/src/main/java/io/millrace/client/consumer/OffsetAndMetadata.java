@@ -7,7 +7,7 @@ import java.util.Objects;
  * clears it. Turn off automatic commits if every committed offset needs metadata. Immutable.
  *
  * @param offset the offset of the next record to read
- * @param metadata any text, not null; the broker rejects more than 4,096 bytes of UTF-8 with INVALID_REQUEST
+ * @param metadata any text, not null; the broker rejects more than 4,096 characters with INVALID_REQUEST
  */
 public record OffsetAndMetadata(long offset, String metadata) {
     /**

@@ -1,7 +1,8 @@
 package io.millrace.broker.api.group;
 
 import static io.millrace.broker.api.group.GroupRequestValidator.check;
-import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkGroup;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkGroupOrEmpty;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
 
 import io.millrace.broker.api.metadata.LeaderHints;
@@ -15,12 +16,12 @@ import io.millrace.broker.classic.ClassicError;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.classic.ClassicReply;
+import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.classic.ClassicGroups;
 import io.millrace.broker.coordinator.group.classic.ConsumerProtocol;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
-import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.Bytes;
@@ -40,13 +41,11 @@ import java.util.concurrent.CompletionStage;
  * to the coordinators themselves. A broker that is not the coordinator forwards the request. Thread-safe.
  */
 public final class ClassicGroupApi {
-    private static final int SESSION_TIMEOUT_MILLIS_MIN = 1_000;
-    private static final int SESSION_TIMEOUT_MILLIS_MAX = 1_800_000;
     private static final int PROTOCOLS_MAX = 32;
     private static final int MEMBERS_MAX = 2_000;
     private static final int ID_PREFIX_LENGTH_MAX = 200;
     /** The limit on how long a join or sync is held. The member then gets REBALANCE_IN_PROGRESS, and joins again. */
-    private static final long HOLD_MILLIS_MAX = 360_000;
+    private static final long HOLD_MILLIS_MAX = 86_400_000;
     /** The time by which a join outlasts the rebalance timeout. Kafka's Java client allows 5 seconds. */
     private static final long HOLD_MARGIN_MILLIS = 3_000;
 
@@ -69,19 +68,22 @@ public final class ClassicGroupApi {
     private final GroupCoordinatorClient groups;
     private final LeaderHints leaders;
     private final RequestTimeouts timeouts;
+    private final BrokerSettings.KafkaConsumers settings;
 
     public ClassicGroupApi(
             AccessControl access,
             TopicLookup topics,
             GroupCoordinatorClient groups,
             LeaderHints leaders,
-            RequestTimeouts timeouts) {
+            RequestTimeouts timeouts,
+            BrokerSettings.KafkaConsumers settings) {
         this.access = access;
         this.groupAccess = new GroupAccess(access);
         this.topics = topics;
         this.groups = groups;
         this.leaders = leaders;
         this.timeouts = timeouts;
+        this.settings = settings;
     }
 
     /** Returns the group's coordinator. The first call in a cluster creates the topic {@code __groups}. */
@@ -121,7 +123,7 @@ public final class ClassicGroupApi {
     /** Sends a member's request to the coordinator. The response to a join or sync may take minutes. */
     public CompletionStage<ClassicReply> send(String group, ClassicCommand command, RequestContext context) {
         access.require(context, Operation.READ, Resource.group(group));
-        checkName("group", group);
+        checkGroup(group);
         ClassicError invalid = validate(command);
         if (invalid != ClassicError.NONE) {
             return CompletableFuture.completedFuture(new ClassicReply.Status(invalid));
@@ -152,7 +154,7 @@ public final class ClassicGroupApi {
     }
 
     /** Checks the fields, and that the command fits into a message between brokers. */
-    private static ClassicError validate(ClassicCommand command) {
+    private ClassicError validate(ClassicCommand command) {
         if (command instanceof ClassicCommand.Join join) {
             ClassicMember member = join.member();
             validate(new ClassicCommand.Identity(member.id(), member.instanceId()));
@@ -162,8 +164,10 @@ public final class ClassicGroupApi {
                     "protocols",
                     "must have at most " + PROTOCOLS_MAX + " entries");
             member.protocols().forEach(protocol -> checkOptional("protocols.name", protocol.name()));
-            if (member.sessionTimeoutMillis() < SESSION_TIMEOUT_MILLIS_MIN
-                    || member.sessionTimeoutMillis() > SESSION_TIMEOUT_MILLIS_MAX) {
+            if (member.sessionTimeoutMillis()
+                            < settings.classicSessionTimeoutMin().toMillis()
+                    || member.sessionTimeoutMillis()
+                            > settings.classicSessionTimeoutMax().toMillis()) {
                 return ClassicError.INVALID_SESSION_TIMEOUT;
             }
             check(member.rebalanceTimeoutMillis() > 0, "rebalance_timeout_millis", "must be positive");
@@ -219,10 +223,10 @@ public final class ClassicGroupApi {
                         .toList());
     }
 
-    /** Describes a group of any protocol in the terms of the classic one. */
+    /** Describes a classic or native group. As in Kafka, a group with KIP-848 members is unknown. */
     public CompletionStage<ClassicGroupMetadata> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
-        checkName("group", group);
+        checkGroupOrEmpty(group);
         return groups.ask(
                         group,
                         new GroupCommand.DescribeClassic(group),
@@ -230,6 +234,9 @@ public final class ClassicGroupApi {
                         timeouts.timeoutMillis(context))
                 .thenApply(reply -> {
                     if (reply instanceof GroupReply.Described described) {
+                        if (described.usesConsumerProtocol()) {
+                            throw new ApiError.UnknownGroup(group).asException();
+                        }
                         groupAccess.requireDescription(context, described);
                         return asClassic(described);
                     }
@@ -245,8 +252,8 @@ public final class ClassicGroupApi {
             members.add(new ClassicMember(
                     id,
                     settings.instanceId(),
-                    member.kafkaConsumer().map(Member.KafkaConsumer::clientId).orElse(""),
-                    member.kafkaConsumer().map(Member.KafkaConsumer::clientHost).orElse(""),
+                    "",
+                    "",
                     (int) settings.sessionTimeoutMillis(),
                     (int) settings.rebalanceTimeoutMillis(),
                     List.of(new ClassicMember.Protocol(

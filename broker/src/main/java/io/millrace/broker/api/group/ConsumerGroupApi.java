@@ -1,6 +1,7 @@
 package io.millrace.broker.api.group;
 
 import static io.millrace.broker.api.group.GroupRequestValidator.check;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkGroup;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
 
@@ -10,11 +11,13 @@ import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.group.state.ConsumerTimeouts;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import java.time.Duration;
@@ -37,6 +40,9 @@ import java.util.concurrent.CompletionStage;
 public final class ConsumerGroupApi {
     /** The field of the {@link ApiError.InvalidRequest} for a group whose members use another protocol. */
     public static final String PROTOCOL_FIELD = GroupCommand.PROTOCOL_FIELD;
+
+    public static final String SESSION_TIMEOUT = "consumer.session.timeout.ms";
+    public static final String HEARTBEAT_INTERVAL = "consumer.heartbeat.interval.ms";
 
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final int CLIENT_ID_LENGTH_MAX = 255;
@@ -71,13 +77,14 @@ public final class ConsumerGroupApi {
     /** The response to a heartbeat. The assignment is absent if the member knows it. */
     public record Renewal(int epoch, int heartbeatIntervalMillis, Optional<List<TopicAssignment>> assignment) {}
 
-    /** A group that has members with server-side assignment, whether they are Kafka consumers or native ones. */
+    /** A group with server-side assignment, whether its members are Kafka consumers or native ones. */
     public record ConsumerGroupState(int epoch, boolean stable, String assignor, List<MemberState> members) {}
 
     /** A member. Strings that are not set are empty. */
     public record MemberState(
             String memberId,
             int epoch,
+            boolean classic,
             boolean temporarilyLeft,
             String instanceId,
             String rack,
@@ -87,6 +94,9 @@ public final class ConsumerGroupApi {
             String pattern,
             List<TopicAssignment> assignment,
             List<TopicAssignment> target) {}
+
+    /** A timeout of one group. The override is 0 if the group uses the broker's setting. */
+    public record TimeoutSetting(String name, long overrideMillis, long defaultMillis) {}
 
     private final AccessControl access;
     private final GroupAccess groupAccess;
@@ -107,7 +117,8 @@ public final class ConsumerGroupApi {
     }
 
     public CompletionStage<Renewal> heartbeat(Heartbeat request, RequestContext context) {
-        groupAccess.requireMember(context, request.group(), request.topics().orElse(List.of()));
+        access.require(context, Operation.READ, Resource.group(request.group()));
+        access.requireTopics(context, Operation.DESCRIBE, request.topics().orElse(List.of()).stream());
         validate(request);
         GroupCommand command = new GroupCommand.ConsumerHeartbeat(
                 request.group(),
@@ -120,7 +131,7 @@ public final class ConsumerGroupApi {
                         request.instanceId(),
                         request.rack(),
                         request.rebalanceTimeoutMillis(),
-                        request.topics().<SortedSet<String>>map(TreeSet::new),
+                        request.topics().map(ConsumerGroupApi::subscribable),
                         request.pattern(),
                         request.assignor().map(name -> name.equals(UNIFORM) ? AssignorRegistry.STICKY : name)),
                 request.owned().map(ConsumerGroupApi::partitionKeys));
@@ -128,24 +139,33 @@ public final class ConsumerGroupApi {
                 .ask(request.group(), command, GroupReply.ConsumerAssigned.class, timeout(context))
                 .thenApply(reply -> {
                     GroupReply.Assigned current = reply.current();
-                    groupAccess.requireAssignment(context, request.group(), current);
+                    groupAccess.requireWithoutNaming(
+                            context, Operation.DESCRIBE, current.topicNames().values().stream());
                     return new Renewal(
                             Math.toIntExact(current.memberEpoch()),
-                            (int) settings.heartbeatInterval().toMillis(),
+                            (int) reply.overrides().orElse(defaults()).heartbeatMillis(),
                             reply.mustBeSent()
                                     ? Optional.of(byTopic(current.assignment(), current.topicNames()))
                                     : Optional.empty());
                 });
     }
 
+    /** As in Kafka, a name that no topic can have is not an error. */
+    private static SortedSet<String> subscribable(List<String> topics) {
+        List<String> valid = topics.stream()
+                .filter(name -> TopicName.validationErrorForCreate(name).isEmpty())
+                .toList();
+        GroupRequestValidator.checkTopics(valid);
+        return new TreeSet<>(valid);
+    }
+
     private static void validate(Heartbeat request) {
-        checkName("group", request.group());
+        checkGroup(request.group());
         checkName("member_id", request.memberId());
         check(request.epoch() >= 0, "member_epoch", "must not be negative");
         checkOptional("instance_id", request.instanceId());
-        request.rack().ifPresent(rack -> checkOptional("rack", rack));
+        request.rack().ifPresent(rack -> checkName("rack", rack));
         request.assignor().ifPresent(assignor -> checkName("assignor", assignor));
-        request.topics().ifPresent(GroupRequestValidator::checkTopics);
         request.pattern().ifPresent(GroupRequestValidator::checkPattern);
         check(request.rebalanceTimeoutMillis().orElse(0L) >= 0, "rebalance_timeout", "must not be negative");
         int owned = request.owned().orElse(Map.of()).values().stream()
@@ -155,7 +175,7 @@ public final class ConsumerGroupApi {
         if (request.epoch() == 0) {
             check(request.rebalanceTimeoutMillis().isPresent(), "rebalance_timeout", "is required when joining");
             check(request.topics().isPresent() || request.pattern().isPresent(), "topics", "are required when joining");
-            check(owned == 0, "owned", "must be empty when joining");
+            check(request.owned().isPresent() && owned == 0, "owned", "must be empty when joining");
         }
     }
 
@@ -166,7 +186,7 @@ public final class ConsumerGroupApi {
      */
     public CompletionStage<?> leave(String group, String memberId, boolean temporarily, RequestContext context) {
         access.require(context, Operation.READ, Resource.group(group));
-        checkName("group", group);
+        checkGroup(group);
         checkName("member_id", memberId);
         return groups.as(access.owner(context))
                 .ask(
@@ -176,13 +196,13 @@ public final class ConsumerGroupApi {
                         timeout(context));
     }
 
-    /** Describes a group. Returns empty if it has no members with server-side assignment. */
+    /** Describes a group. Returns empty if it is a classic group. */
     public CompletionStage<Optional<ConsumerGroupState>> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
-        checkName("group", group);
-        return groups.ask(group, new GroupCommand.Describe(group), GroupReply.Described.class, timeout(context))
-                .thenApply(described -> {
-                    if (described.members().isEmpty() || described.usesClassicProtocol()) {
+        checkGroup(group);
+        return groups.ask(group, new GroupCommand.DescribeClassic(group), GroupReply.class, timeout(context))
+                .thenApply(reply -> {
+                    if (!(reply instanceof GroupReply.Described described)) {
                         return Optional.empty();
                     }
                     groupAccess.requireDescription(context, described);
@@ -191,15 +211,68 @@ public final class ConsumerGroupApi {
                             described.state() == GroupReply.State.STABLE,
                             described.assignor().equals(AssignorRegistry.STICKY) ? UNIFORM : described.assignor(),
                             described.members().entrySet().stream()
-                                    .map(member -> stateOf(member.getKey(), member.getValue(), described.topicNames()))
+                                    .map(member -> stateOf(member.getKey(), member.getValue(), described))
                                     .toList()));
                 });
     }
 
-    private static MemberState stateOf(String id, Member member, SortedMap<Long, String> topicNames) {
+    /** Returns the timeouts of a group, which need not exist. */
+    public CompletionStage<List<TimeoutSetting>> describeTimeouts(String group, RequestContext context) {
+        if (!access.allows(context, Operation.DESCRIBE, Resource.group(group))) {
+            access.require(context, Operation.DESCRIBE_CONFIGS, Resource.group(group));
+        }
+        return configure(group, Map.of(), true, context)
+                .thenApply(overrides -> List.of(
+                        new TimeoutSetting(
+                                SESSION_TIMEOUT,
+                                overrides.sessionMillis(),
+                                defaults().sessionMillis()),
+                        new TimeoutSetting(
+                                HEARTBEAT_INTERVAL,
+                                overrides.heartbeatMillis(),
+                                defaults().heartbeatMillis())));
+    }
+
+    /** Sets overrides by name, and creates the group if necessary. 0 removes an override. */
+    public CompletionStage<?> alterTimeouts(
+            String group, Map<String, Long> millis, boolean validateOnly, RequestContext context) {
+        access.require(context, Operation.ALTER_CONFIGS, Resource.group(group));
+        return validateOnly
+                ? configure(group, millis, true, context)
+                : access.audited(
+                        context,
+                        Resource.group(group),
+                        "alter-group",
+                        millis,
+                        () -> configure(group, millis, false, context));
+    }
+
+    private CompletionStage<ConsumerTimeouts> configure(
+            String group, Map<String, Long> millis, boolean validateOnly, RequestContext context) {
+        checkGroup(group);
+        var command = new GroupCommand.Configure(
+                group,
+                Optional.ofNullable(millis.get(SESSION_TIMEOUT)),
+                Optional.ofNullable(millis.get(HEARTBEAT_INTERVAL)),
+                defaults(),
+                validateOnly);
+        return groups.as(access.owner(context))
+                .ask(group, command, GroupReply.Configured.class, timeout(context))
+                .thenApply(GroupReply.Configured::overrides);
+    }
+
+    private ConsumerTimeouts defaults() {
+        return new ConsumerTimeouts(
+                settings.sessionTimeout().toMillis(),
+                settings.heartbeatInterval().toMillis());
+    }
+
+    private static MemberState stateOf(String id, Member member, GroupReply.Described group) {
+        boolean classic = group.classicMemberIds().contains(id);
         return new MemberState(
                 id,
                 Math.toIntExact(member.epoch()),
+                classic,
                 member.temporarilyLeft(),
                 member.settings().instanceId(),
                 member.settings().rack(),
@@ -207,8 +280,8 @@ public final class ConsumerGroupApi {
                 member.kafkaConsumer().map(Member.KafkaConsumer::clientHost).orElse(""),
                 List.copyOf(member.settings().topics()),
                 member.settings().pattern(),
-                byTopic(member.ownedSince().keySet(), topicNames),
-                byTopic(member.target(), topicNames));
+                byTopic(member.ownedSince().keySet(), group.topicNames()),
+                byTopic(classic ? member.ownedSince().keySet() : member.target(), group.topicNames()));
     }
 
     private static Set<PartitionKey> partitionKeys(Map<Long, List<Integer>> byTopicId) {

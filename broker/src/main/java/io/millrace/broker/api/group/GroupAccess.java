@@ -44,7 +44,7 @@ final class GroupAccess {
     }
 
     /** Checks topics that the request did not name. Only the audit log gets the name of one that is denied. */
-    private void requireWithoutNaming(RequestContext caller, Operation operation, Stream<String> topics) {
+    void requireWithoutNaming(RequestContext caller, Operation operation, Stream<String> topics) {
         if (!access.deniedTopics(caller, operation, topics).isEmpty()) {
             throw new ApiError.NotAuthorized(operation.name(), Resource.Type.TOPIC.name(), "").asException();
         }

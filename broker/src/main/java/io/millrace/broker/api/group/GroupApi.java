@@ -1,6 +1,8 @@
 package io.millrace.broker.api.group;
 
 import static io.millrace.broker.api.group.GroupRequestValidator.check;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkGroup;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkGroupOrEmpty;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkSize;
@@ -48,7 +50,6 @@ import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
 import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.protocol.v1.Transaction;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -72,7 +73,7 @@ public final class GroupApi {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final long OFFSET_LOOKUP_TIMEOUT_MILLIS = 3_000;
     private static final int PARTITIONS_MAX = 10_000;
-    private static final int METADATA_BYTES_MAX = 4_096;
+    private static final int METADATA_LENGTH_MAX = 4_096;
 
     private final AccessControl access;
     private final GroupAccess groupAccess;
@@ -107,7 +108,7 @@ public final class GroupApi {
 
     public CompletionStage<HeartbeatResponse> heartbeat(HeartbeatRequest request, RequestContext context) {
         authorizeMember(request.getGroup(), request.getSubscription().getTopicsList(), context);
-        checkName("group", request.getGroup());
+        checkGroup(request.getGroup());
         checkName("member_id", request.getMemberId());
         checkSize(request.getSerializedSize());
         long wait = Integer.toUnsignedLong(request.getMaxWaitMillis());
@@ -148,7 +149,7 @@ public final class GroupApi {
     }
 
     private CompletionStage<LeaveGroupResponse> leave(LeaveGroupRequest request, Owner caller, RequestContext context) {
-        checkName("group", request.getGroup());
+        checkGroup(request.getGroup());
         checkName("member_id", request.getMemberId());
         return groups.as(caller)
                 .ask(
@@ -169,7 +170,7 @@ public final class GroupApi {
         access.require(context, Operation.READ, Resource.group(request.getGroup()));
         Map<String, ApiError> denied = access.deniedTopics(
                 context, Operation.READ, request.getOffsetsList().stream().map(PartitionCommit::getTopic));
-        checkName("group", request.getGroup());
+        checkGroupOrEmpty(request.getGroup());
         checkOptional("member_id", request.getMemberId());
         checkSize(request.getSerializedSize());
         int count = request.getOffsetsCount();
@@ -203,9 +204,9 @@ public final class GroupApi {
             PartitionCommit commit, Set<PartitionKey> seen, long lookupTimeoutMillis) {
         check(commit.getOffset() >= 0, "offset", "must not be negative");
         check(
-                commit.getMetadata().getBytes(StandardCharsets.UTF_8).length <= METADATA_BYTES_MAX,
+                commit.getMetadata().length() <= METADATA_LENGTH_MAX,
                 "metadata",
-                "must have at most " + METADATA_BYTES_MAX + " bytes");
+                "must have at most " + METADATA_LENGTH_MAX + " characters");
         PartitionTarget target;
         try {
             TopicMetadata topic = consumableTopic(topics.metadata(), commit.getTopic(), commit.getTopicId());
@@ -271,7 +272,7 @@ public final class GroupApi {
                 context,
                 Operation.DESCRIBE,
                 request.getPartitionsList().stream().map(TopicPartitions::getTopic));
-        checkName("group", request.getGroup());
+        checkGroupOrEmpty(request.getGroup());
         checkOptional("member_id", request.getMemberId());
         Set<PartitionKey> requested = new HashSet<>();
         targets(request.getPartitionsList()).forEach(target -> requested.add(target.key()));
@@ -295,7 +296,7 @@ public final class GroupApi {
                     }
                     FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
                     for (GroupReply.OffsetEntry offset : offsets.offsets()) {
-                        if (selected.test(offset.partition())) {
+                        if (offset.committed().isPosition() && selected.test(offset.partition())) {
                             response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
                         }
                     }
@@ -318,7 +319,7 @@ public final class GroupApi {
     }
 
     private CompletionStage<ResetOffsetsResponse> reset(ResetOffsetsRequest request, RequestContext context) {
-        checkName("group", request.getGroup());
+        checkGroupOrEmpty(request.getGroup());
         GroupCoordinatorClient.ResetTarget to = resetTarget(request);
         List<PartitionTarget> chosen = targets(request.getPartitionsList());
         return groups.as(access.owner(context))
@@ -399,7 +400,7 @@ public final class GroupApi {
     /** Describes a group. As in Kafka, the caller must also be allowed to describe its topics. */
     public CompletionStage<GroupCoordinatorClient.Description> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
-        checkName("group", group);
+        checkGroupOrEmpty(group);
         long timeout = timeout(context);
         return groups.describe(group, timeout, Math.min(timeout, OFFSET_LOOKUP_TIMEOUT_MILLIS))
                 .thenApply(description -> {
@@ -415,7 +416,7 @@ public final class GroupApi {
     }
 
     private CompletionStage<DeleteGroupResponse> delete(DeleteGroupRequest request, RequestContext context) {
-        checkName("group", request.getGroup());
+        checkGroupOrEmpty(request.getGroup());
         return groups.ask(
                         request.getGroup(),
                         new GroupCommand.Delete(request.getGroup()),

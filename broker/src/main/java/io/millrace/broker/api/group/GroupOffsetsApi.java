@@ -1,7 +1,8 @@
 package io.millrace.broker.api.group;
 
 import static io.millrace.broker.api.group.GroupRequestValidator.check;
-import static io.millrace.broker.api.group.GroupRequestValidator.checkName;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkGroup;
+import static io.millrace.broker.api.group.GroupRequestValidator.checkGroupOrEmpty;
 import static io.millrace.broker.api.group.GroupRequestValidator.checkOptional;
 
 import io.millrace.broker.api.metadata.TopicLookup;
@@ -46,7 +47,7 @@ import java.util.stream.Stream;
  */
 public final class GroupOffsetsApi {
     private static final int PARTITIONS_MAX = 50_000;
-    private static final int METADATA_BYTES_MAX = 4_096;
+    private static final int METADATA_LENGTH_MAX = 4_096;
     /** The limit on a commit as a message between brokers, which also bounds its records. */
     private static final int COMMIT_BYTES_MAX = 3 << 20;
 
@@ -129,7 +130,7 @@ public final class GroupOffsetsApi {
             RequestContext context) {
         transaction.ifPresent(claim -> transactions.authorize(claim, context));
         access.require(context, Operation.READ, Resource.group(group));
-        checkName("group", group);
+        checkGroupOrEmpty(group);
         ClassicGroupApi.validate(sender);
         Resolved resolved = resolve(positions.stream().map(Position::partition).toList(), Operation.READ, context);
         Map<PartitionRef, ApiError> errors = resolved.errors();
@@ -138,10 +139,10 @@ public final class GroupOffsetsApi {
         for (Position position : positions) {
             PartitionTarget target = resolved.targets().get(position.partition());
             int metadataBytes = position.metadata().getBytes(StandardCharsets.UTF_8).length;
-            if (target != null && metadataBytes > METADATA_BYTES_MAX) {
+            if (target != null && position.metadata().length() > METADATA_LENGTH_MAX) {
                 errors.put(
                         position.partition(),
-                        new ApiError.MessageTooLarge("the metadata", metadataBytes, METADATA_BYTES_MAX));
+                        new ApiError.MessageTooLarge("the metadata", metadataBytes, METADATA_LENGTH_MAX));
             } else if (target != null) {
                 OffsetAndMetadata offset =
                         new OffsetAndMetadata(position.offset(), position.metadata(), position.leaderEpoch());
@@ -198,7 +199,7 @@ public final class GroupOffsetsApi {
             boolean requireStable,
             RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
-        checkName("group", group);
+        checkGroupOrEmpty(group);
         checkOptional("member_id", memberId);
         long metadataIndex = topics.metadata().appliedIndex();
         Resolved resolved = resolve(partitions.orElse(List.of()), Operation.DESCRIBE, context);
@@ -268,7 +269,7 @@ public final class GroupOffsetsApi {
             String group, List<PartitionRef> partitions, RequestContext context) {
         Map<String, ?> details = Map.of("partitions", partitions.size());
         return access.change(context, Operation.DELETE, Resource.group(group), "delete-offsets", details, () -> {
-            checkName("group", group);
+            checkGroup(group);
             Resolved resolved = resolve(partitions, Operation.READ, context);
             List<PartitionKey> keys = resolved.targets().values().stream()
                     .map(PartitionTarget::key)

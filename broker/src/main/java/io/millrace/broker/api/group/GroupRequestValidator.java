@@ -5,6 +5,7 @@ import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.MemberSubscription;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeSet;
@@ -12,6 +13,7 @@ import java.util.TreeSet;
 /** The checks of the fields of group requests. Each method throws an {@code ApiException} for an invalid value. */
 public final class GroupRequestValidator {
     private static final int NAME_LENGTH_MAX = 249;
+    private static final int GROUP_BYTES_MAX = 1_024;
     private static final int PATTERN_LENGTH_MAX = 1_000;
     private static final int TOPICS_MAX = 1_000;
     private static final long SESSION_TIMEOUT_MILLIS_DEFAULT = 30_000;
@@ -71,6 +73,26 @@ public final class GroupRequestValidator {
         long millis = Integer.toUnsignedLong(requested);
         check(millis == 0 || (millis >= 1_000 && millis <= max), field, "must be 0 or between 1000 and " + max);
         return millis == 0 ? defaultMillis : millis;
+    }
+
+    /** Checks the id of a consumer group that can have members. */
+    public static void checkGroup(String group) {
+        check(!group.isEmpty(), "group", "must not be empty");
+        checkGroupOrEmpty(group);
+    }
+
+    /** As in Kafka, the group with the empty id can have offsets. */
+    static void checkGroupOrEmpty(String group) {
+        check(
+                group.getBytes(StandardCharsets.UTF_8).length <= GROUP_BYTES_MAX,
+                "group",
+                "must have at most " + GROUP_BYTES_MAX + " bytes");
+        check(group.chars().noneMatch(Character::isISOControl), "group", "must not contain control characters");
+    }
+
+    /** Returns false for the ids that a consumer group can have, but a share group cannot. */
+    public static boolean hasNameLength(String id) {
+        return !id.isEmpty() && id.length() <= NAME_LENGTH_MAX;
     }
 
     public static void checkName(String field, String name) {

@@ -221,7 +221,7 @@ public final class TransactionApi {
     public CompletionStage<Void> addGroup(TransactionalProducer producer, String group, RequestContext context) {
         require(context, Operation.WRITE, producer.transactionalId());
         access.require(context, Operation.READ, Resource.group(group));
-        GroupRequestValidator.checkName("group", group);
+        GroupRequestValidator.checkGroup(group);
         return add(producer, new Participants(new TreeSet<>(), new TreeSet<>(Set.of(group))), context)
                 .thenAccept(number -> {});
     }

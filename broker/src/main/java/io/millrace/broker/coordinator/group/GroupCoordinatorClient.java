@@ -218,6 +218,7 @@ public final class GroupCoordinatorClient {
 
     private static CommandKind kindOf(GroupCommand command) {
         if (command instanceof GroupCommand.FetchOffsets
+                || (command instanceof GroupCommand.Configure query && query.validateOnly())
                 || command instanceof GroupCommand.ListGroups
                 || command instanceof GroupCommand.ListPending
                 || command instanceof GroupCommand.DescribeClassic
@@ -225,6 +226,7 @@ public final class GroupCoordinatorClient {
             return CommandKind.READ;
         }
         return command instanceof GroupCommand.Delete
+                        || command instanceof GroupCommand.Configure
                         || command instanceof GroupCommand.Classic
                         || command instanceof GroupCommand.KafkaCommit
                         || (command instanceof GroupCommand.Commit commit && commit.allowRewind())
@@ -249,6 +251,7 @@ public final class GroupCoordinatorClient {
                 || command instanceof GroupCommand.KafkaCommit
                 || command instanceof GroupCommand.TransactionalCommit
                 || command instanceof GroupCommand.EndTransaction
+                || (command instanceof GroupCommand.Configure change && !change.validateOnly())
                 // This broker may not have heard of the topic yet.
                 || (command instanceof GroupCommand.FetchOffsets fetch && fetch.requireStable());
         return createsGroup

@@ -12,6 +12,7 @@ import io.millrace.broker.coordinator.format.StoredOffset;
 import io.millrace.broker.coordinator.format.StoredPartition;
 import io.millrace.broker.coordinator.format.StoredPendingOffset;
 import io.millrace.broker.coordinator.format.StoredSubscriber;
+import io.millrace.broker.coordinator.group.state.ConsumerTimeouts;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.group.state.Member;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
@@ -28,12 +29,12 @@ import java.util.TreeSet;
 final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
     @Override
     public String key(CoordinatorRecord record) {
-        return record.group();
+        return CoordinatorRecord.keyOf(record.group());
     }
 
     @Override
-    public CoordinatorRecord damaged(String group) {
-        return new CoordinatorRecord.GroupDamaged(group);
+    public CoordinatorRecord damaged(String key) {
+        return new CoordinatorRecord.GroupDamaged(CoordinatorRecord.groupOf(key));
     }
 
     @Override
@@ -76,6 +77,10 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                     .setMemberId(it.memberId())
                     .setPrincipal(it.owner().principal())
                     .setExempt(it.owner().exempt());
+        } else if (record instanceof CoordinatorRecord.TimeoutsRecord it) {
+            stored.getTimeoutsBuilder()
+                    .setSessionMillis(it.overrides().sessionMillis())
+                    .setHeartbeatMillis(it.overrides().heartbeatMillis());
         } else if (record instanceof CoordinatorRecord.Barrier) {
             stored.setBarrier(StoredMarker.getDefaultInstance());
         } else {
@@ -85,7 +90,8 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
     }
 
     @Override
-    public Optional<CoordinatorRecord> decode(String group, Bytes value) throws IOException {
+    public Optional<CoordinatorRecord> decode(String key, Bytes value) throws IOException {
+        String group = CoordinatorRecord.groupOf(key);
         StoredGroupRecord stored =
                 StoredGroupRecord.parser().parseFrom(value.unsafeArray(), value.unsafeOffset(), value.size());
         return switch (stored.getTypeCase()) {
@@ -103,7 +109,7 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                 Optional.of(new CoordinatorRecord.OffsetTombstone(group, decodePartition(stored.getOffsetTombstone())));
             case CLASSIC ->
                 Optional.of(new CoordinatorRecord.ClassicRecord(group, ClassicGroupCodec.decode(stored.getClassic())));
-            case DAMAGED -> Optional.of(damaged(group));
+            case DAMAGED -> Optional.of(damaged(key));
             case PENDING_OFFSET -> Optional.of(decodePending(group, stored.getPendingOffset()));
             case PENDING_OFFSET_TOMBSTONE -> {
                 CoordinatorRecord.PendingOffset removed = decodePending(group, stored.getPendingOffsetTombstone());
@@ -121,6 +127,11 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                 var it = stored.getOwner();
                 yield Optional.of(new CoordinatorRecord.OwnerRecord(
                         group, it.getMemberId(), new Owner(it.getPrincipal(), it.getExempt())));
+            }
+            case TIMEOUTS -> {
+                var it = stored.getTimeouts();
+                yield Optional.of(new CoordinatorRecord.TimeoutsRecord(
+                        group, new ConsumerTimeouts(it.getSessionMillis(), it.getHeartbeatMillis())));
             }
             case BARRIER -> Optional.of(new CoordinatorRecord.Barrier(group));
             case TYPE_NOT_SET -> {

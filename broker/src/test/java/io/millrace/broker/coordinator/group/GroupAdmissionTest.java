@@ -8,6 +8,7 @@ import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.classic.ClassicCommand;
 import io.millrace.broker.classic.ClassicMember;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.group.state.ConsumerTimeouts;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
@@ -121,6 +122,34 @@ class GroupAdmissionTest {
         accept(EVE, join("g", "n", "i"));
     }
 
+    @Test
+    void emptyGroupIdAndTimeoutsSurviveACheckpoint() throws IOException {
+        accept(
+                BOB,
+                commit("", "", -1, ""),
+                new GroupCommand.Configure("a", Optional.of(9L), Optional.of(3L), new ConsumerTimeouts(2, 1), false));
+        GroupStateMachine machine = load(log);
+        List<CoordinatorRecord> checkpoint = new ArrayList<>();
+        for (var key = machine.keyAfter(""); key.isPresent(); key = machine.keyAfter(key.get())) {
+            checkpoint.addAll(machine.snapshot(key.get()));
+        }
+
+        assertThat(checkpoint).containsExactlyInAnyOrderElementsOf(log).noneMatch(it -> CODEC.key(it)
+                .isEmpty());
+        assertThat(send(BOB, consumerHeartbeat("a", "m", "", 0)))
+                .extracting("current.sessionTimeoutMillis")
+                .isEqualTo(9L);
+    }
+
+    @Test
+    void anotherPrincipalCannotRemoveAConsumerWithLeaveGroup() throws IOException {
+        accept(BOB, consumerHeartbeat("a", "m", "i", 0));
+        accept(
+                EVE,
+                new GroupCommand.Classic("a", new ClassicCommand.Leave(List.of(new ClassicCommand.Identity("", "i")))));
+        accept(BOB, consumerHeartbeat("a", "m", "i", 1));
+    }
+
     private void rejectCommits(String group) throws IOException {
         GroupCommand.Commit commit = commit(group, "m", 1, "");
         reject(
@@ -161,7 +190,7 @@ class GroupAdmissionTest {
     private GroupStateMachine load(List<CoordinatorRecord> records) throws IOException {
         GroupTable table = new GroupTable();
         for (CoordinatorRecord record : records) {
-            table.apply(CODEC.decode(record.group(), CODEC.encode(record)).orElseThrow());
+            table.apply(CODEC.decode(CODEC.key(record), CODEC.encode(record)).orElseThrow());
         }
         return new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0);
     }

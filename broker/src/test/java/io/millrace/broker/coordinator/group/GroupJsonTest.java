@@ -23,12 +23,12 @@ class GroupJsonTest {
     private static final String COMMAND_IDS =
             """
             classic commit consumer-heartbeat delete delete-offsets describe describe-classic fetch-offsets heartbeat
-            kafka-commit leave list-groups list-pending list-positions transactional-commit end-transaction
+            kafka-commit leave list-groups list-pending list-positions transactional-commit end-transaction configure
             """;
     private static final String REPLY_IDS =
             """
             assigned classic classic-described consumer-assigned described done listed offsets offsets-committed
-            offsets-deleted pending-listed positions-listed rejected
+            offsets-deleted pending-listed positions-listed rejected configured
             """;
     /** Only the errors that a coordinator returns. */
     private static final String ERROR_IDS =

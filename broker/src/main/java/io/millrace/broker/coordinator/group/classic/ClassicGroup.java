@@ -261,6 +261,17 @@ final class ClassicGroup {
         }
     }
 
+    /** Makes the members of a stable group join again. In the other phases, a new assignment is still to come. */
+    void rebalance(long nowMillis, ClassicOutput out) {
+        if (phase == Phase.STABLE) {
+            prepareRebalance(nowMillis, out);
+        }
+    }
+
+    boolean hasSynced() {
+        return sessions.values().stream().noneMatch(session -> session.mustSync);
+    }
+
     private void prepareRebalance(long nowMillis, ClassicOutput out) {
         if (phase != Phase.PREPARING_REBALANCE) {
             for (Session session : sessions.values()) {

@@ -166,6 +166,22 @@ public final class ClassicGroups {
         return ClassicError.NONE;
     }
 
+    /** Returns whether all members have requested their assignment for the current generation. */
+    public boolean hasSynced(String name) {
+        Entry entry = groups.get(name);
+        return entry == null || entry.group().hasSynced();
+    }
+
+    /** Starts a rebalance if the group is stable. */
+    public void rebalance(String name, long nowMillis, ClassicOutput out) {
+        Entry entry = groups.get(name);
+        if (entry != null) {
+            entry.group().rebalance(nowMillis, out);
+            entry.group().flush(out);
+            track(name, entry.group());
+        }
+    }
+
     /** Checks that a member may commit offsets. As in Kafka, a commit also renews the session. */
     public ClassicError checkCommit(String name, Identity sender, int generation, long nowMillis) {
         Entry entry = groups.get(name);

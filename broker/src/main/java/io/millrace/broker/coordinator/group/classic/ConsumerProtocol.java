@@ -8,12 +8,13 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 
 /**
  * The encoding of subscriptions and assignments in the protocol type {@code consumer}. It is used to describe groups,
- * never to rebalance them. Only the leading field is read, which is the same in all versions. Clients write these
- * bytes, so they may be malformed.
+ * and to share partitions with KIP-848 members. Later versions only append fields. Clients write these bytes, so they
+ * may be malformed.
  */
 public final class ConsumerProtocol {
     public static final String PROTOCOL_TYPE = "consumer";
@@ -25,12 +26,49 @@ public final class ConsumerProtocol {
 
     /** Returns the topics of a subscription, or empty if it is malformed. */
     public static Optional<List<String>> subscription(Bytes metadata) {
-        return read(metadata, ConsumerProtocol::string);
+        return read(metadata, in -> array(in, ConsumerProtocol::string));
     }
 
     /** Returns the partitions of an assignment, or empty if it is malformed. */
     public static Optional<List<AssignedTopic>> assignment(Bytes assignment) {
-        return read(assignment, in -> new AssignedTopic(string(in), array(in, ByteBuffer::getInt)));
+        return read(assignment, ConsumerProtocol::partitions);
+    }
+
+    /** Returns the partitions that a subscription reports as owned, or empty if it has version 0 or is malformed. */
+    public static Optional<List<AssignedTopic>> owned(Bytes metadata) {
+        return read(metadata, in -> {
+            array(in, ConsumerProtocol::string);
+            int userDataBytes = Math.max(0, in.getInt());
+            return partitions(in.position(in.position() + Math.min(userDataBytes, in.remaining())));
+        });
+    }
+
+    public static boolean hasUserData(Bytes assignment) {
+        return read(assignment, in -> {
+                    partitions(in);
+                    return in.getInt() > 0;
+                })
+                .orElse(false);
+    }
+
+    /** Removes partitions from an assignment, and keeps its other fields. A malformed assignment becomes empty. */
+    public static Bytes without(Bytes assignment, BiPredicate<String, Integer> removed) {
+        return read(assignment, in -> {
+                    List<AssignedTopic> topics = partitions(in);
+                    topics.forEach(one -> one.partitions().removeIf(number -> removed.test(one.topic(), number)));
+                    topics.removeIf(one -> one.partitions().isEmpty());
+                    byte[] kept = writeAssignment(topics).toByteArray();
+                    return Bytes.wrap(ByteBuffer.allocate(kept.length + in.remaining())
+                            .putShort(in.getShort(assignment.unsafeOffset()))
+                            .put(kept, Short.BYTES, kept.length - Short.BYTES - Integer.BYTES)
+                            .put(in)
+                            .flip());
+                })
+                .orElse(Bytes.EMPTY);
+    }
+
+    private static List<AssignedTopic> partitions(ByteBuffer buffer) {
+        return array(buffer, in -> new AssignedTopic(string(in), array(in, ByteBuffer::getInt)));
     }
 
     public static Bytes writeSubscription(Collection<String> topics) {
@@ -63,11 +101,11 @@ public final class ConsumerProtocol {
         return Bytes.wrap(out.putInt(-1).flip());
     }
 
-    private static <T> Optional<List<T>> read(Bytes bytes, Function<ByteBuffer, T> element) {
+    private static <T> Optional<T> read(Bytes bytes, Function<ByteBuffer, T> fields) {
         ByteBuffer in = ByteBuffer.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
         try {
             in.getShort(); // the version
-            return Optional.of(array(in, element));
+            return Optional.of(fields.apply(in));
         } catch (BufferUnderflowException e) {
             return Optional.empty();
         }
@@ -82,8 +120,8 @@ public final class ConsumerProtocol {
     }
 
     private static String string(ByteBuffer in) {
-        byte[] utf8 = new byte[Short.toUnsignedInt(in.getShort())];
-        in.get(utf8);
-        return new String(utf8, StandardCharsets.UTF_8);
+        byte[] ascii = new byte[Short.toUnsignedInt(in.getShort())];
+        in.get(ascii);
+        return new String(ascii, StandardCharsets.US_ASCII);
     }
 }

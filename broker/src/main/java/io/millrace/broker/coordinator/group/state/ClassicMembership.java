@@ -12,6 +12,7 @@ import io.millrace.broker.routing.PartitionKey;
 import io.millrace.protocol.Bytes;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -46,14 +47,15 @@ final class ClassicMembership {
         groups.expire(decision.nowMillis, new Output(decision, 0));
     }
 
+    void rebalance(String group, DecisionBuilder decision) {
+        groups.rebalance(group, decision.nowMillis, new Output(decision, 0));
+    }
+
     GroupReply handle(GroupCommand.Classic request, DecisionBuilder decision) {
         String name = request.group();
         Optional<ConsumerGroup> group = table.group(name);
         ClassicCommand command = request.command();
         if (command instanceof ClassicCommand.Join join) {
-            if (group.isPresent() && !group.get().members().isEmpty()) {
-                return status(ClassicError.INCONSISTENT_GROUP_PROTOCOL);
-            }
             command = new ClassicCommand.Join(
                     join.member().ownedBy(decision.caller),
                     join.idSource(),
@@ -94,7 +96,7 @@ final class ClassicMembership {
     static Optional<Set<String>> subscribedTopics(ClassicGroupMetadata group) {
         Set<String> topics = new HashSet<>();
         for (ClassicMember member : group.members()) {
-            Optional<List<String>> subscription = subscription(group, member);
+            Optional<List<String>> subscription = subscription(group.protocolType(), member);
             if (subscription.isEmpty()) {
                 return Optional.empty();
             }
@@ -103,10 +105,21 @@ final class ClassicMembership {
         return Optional.of(topics);
     }
 
-    private static Optional<List<String>> subscription(ClassicGroupMetadata group, ClassicMember member) {
-        return isConsumer(group)
-                ? ConsumerProtocol.subscription(member.protocols().get(0).metadata())
-                : Optional.empty();
+    /** Returns the topics by member id. */
+    static Map<String, Set<String>> subscriptions(ClassicGroupMetadata group) {
+        Map<String, Set<String>> topics = new TreeMap<>();
+        group.members()
+                .forEach(member -> topics.put(
+                        member.id(),
+                        new HashSet<>(subscription(group.protocolType(), member).orElse(List.of()))));
+        return topics;
+    }
+
+    static Optional<List<String>> subscription(String protocolType, ClassicMember member) {
+        return member.protocols().stream()
+                .findFirst()
+                .filter(first -> protocolType.equals(ConsumerProtocol.PROTOCOL_TYPE))
+                .flatMap(first -> ConsumerProtocol.subscription(first.metadata()));
     }
 
     private static boolean isConsumer(ClassicGroupMetadata group) {
@@ -119,10 +132,11 @@ final class ClassicMembership {
         Set<PartitionKey> assigned = new HashSet<>();
         for (ClassicMember member : group.members()) {
             TreeSet<String> subscribed =
-                    new TreeSet<>(subscription(group, member).orElse(List.of()));
+                    new TreeSet<>(subscription(group.protocolType(), member).orElse(List.of()));
             subscribed.removeIf(topic -> topics.named(topic).isEmpty());
             SortedMap<PartitionKey, Long> owned = new TreeMap<>();
-            partitions(isConsumer(group) ? group.assignment(member.id()) : Bytes.EMPTY, topics)
+            Bytes assignment = isConsumer(group) ? group.assignment(member.id()) : Bytes.EMPTY;
+            partitions(ConsumerProtocol.assignment(assignment).orElse(List.of()), topics)
                     .filter(assigned::add)
                     .forEach(partition -> owned.put(partition, (long) group.generation()));
             MemberSettings settings = new MemberSettings(
@@ -134,24 +148,24 @@ final class ClassicMembership {
                     member.sessionTimeoutMillis(),
                     member.rebalanceTimeoutMillis(),
                     Optional.empty());
+            var client = new Member.KafkaConsumer(
+                    member.clientId(), member.clientHost().replace("/", ""), 0);
             members.put(
                     member.id(),
-                    Member.joining(settings, group.generation(), Optional.empty())
+                    Member.joining(settings, group.generation(), Optional.of(client))
                             .withOwned(owned, new TreeMap<>(), group.generation()));
         }
         return members;
     }
 
-    private static Stream<PartitionKey> partitions(Bytes assignment, TopicsSnapshot topics) {
-        return ConsumerProtocol.assignment(assignment).orElse(List.of()).stream()
-                .flatMap(assigned -> topics.named(assigned.topic()).stream()
-                        .flatMap(topic -> assigned.partitions().stream()
-                                .filter(number ->
-                                        number >= 0 && number < topic.racks().size())
-                                .map(number -> new PartitionKey(topic.id(), number))));
+    static Stream<PartitionKey> partitions(List<ConsumerProtocol.AssignedTopic> assignment, TopicsSnapshot topics) {
+        return assignment.stream().flatMap(assigned -> topics.named(assigned.topic()).stream()
+                .flatMap(topic -> assigned.partitions().stream()
+                        .filter(number -> number >= 0 && number < topic.racks().size())
+                        .map(number -> new PartitionKey(topic.id(), number))));
     }
 
-    private static final class Output implements ClassicOutput {
+    private final class Output implements ClassicOutput {
         private final DecisionBuilder decision;
         private final long currentRequestId;
 
@@ -164,7 +178,8 @@ final class ClassicMembership {
 
         @Override
         public void store(String group, ClassicGroupMetadata metadata) {
-            decision.emit(new CoordinatorRecord.GroupRecord(group, metadata.generation(), 0));
+            long epoch = table.group(group).map(ConsumerGroup::epoch).orElse(0L); // ahead in a mixed group
+            decision.emit(new CoordinatorRecord.GroupRecord(group, Math.max(epoch, metadata.generation()), 0));
             decision.emit(new CoordinatorRecord.ClassicRecord(group, metadata));
         }
 

@@ -24,6 +24,7 @@ public final class ConsumerGroup {
     private long epoch;
     private long emptyMillis;
     private boolean damaged;
+    private ConsumerTimeouts timeouts = ConsumerTimeouts.NONE;
     private Optional<ClassicGroupMetadata> classic = Optional.empty();
     private final SortedMap<String, Member> members = new TreeMap<>();
     private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
@@ -47,12 +48,18 @@ public final class ConsumerGroup {
             emptyMillis = updated.emptyMillis();
         } else if (record instanceof CoordinatorRecord.MemberRecord updated) {
             members.put(updated.memberId(), updated.member());
-            classic = Optional.empty();
+            discardUnusedClassicState();
         } else if (record instanceof CoordinatorRecord.ClassicRecord updated) {
             classic = Optional.of(updated.metadata());
+            if (!members.isEmpty()) {
+                discardUnusedClassicState();
+            }
+        } else if (record instanceof CoordinatorRecord.TimeoutsRecord updated) {
+            timeouts = updated.overrides();
         } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
             members.remove(removed.memberId());
             principals.remove(removed.memberId());
+            discardUnusedClassicState(); // a truncated log may lack the member's other records
         } else if (record instanceof CoordinatorRecord.OwnerRecord owned) {
             principals.put(owned.memberId(), owned.owner());
         } else if (record instanceof CoordinatorRecord.OffsetRecord updated) {
@@ -68,12 +75,19 @@ public final class ConsumerGroup {
         }
     }
 
+    private void discardUnusedClassicState() {
+        classic = classic.filter(metadata -> !metadata.members().isEmpty());
+    }
+
     /** Returns the records that recreate this group from scratch. */
     List<CoordinatorRecord> records() {
         List<CoordinatorRecord> records = new ArrayList<>();
         records.add(new CoordinatorRecord.GroupRecord(name, epoch, emptyMillis));
         if (damaged) {
             records.add(new CoordinatorRecord.GroupDamaged(name));
+        }
+        if (!timeouts.equals(ConsumerTimeouts.NONE)) {
+            records.add(new CoordinatorRecord.TimeoutsRecord(name, timeouts));
         }
         principals.forEach((id, owner) -> records.add(new CoordinatorRecord.OwnerRecord(name, id, owner)));
         classic.ifPresent(metadata -> records.add(new CoordinatorRecord.ClassicRecord(name, metadata)));
@@ -104,6 +118,10 @@ public final class ConsumerGroup {
         return offset == null ? 0 : offset.heapBytes();
     }
 
+    ConsumerTimeouts timeouts() {
+        return timeouts;
+    }
+
     boolean isDamaged() {
         return damaged;
     }
@@ -124,7 +142,7 @@ public final class ConsumerGroup {
 
     /** Returns the name of the protocol that the members use, or an empty string if there are no members. */
     String protocol() {
-        if (hasClassicMembers()) {
+        if (hasClassicMembers() && members.isEmpty()) {
             return CLASSIC_PREFIX + classic.orElseThrow().protocolType();
         }
         return members.values().stream()
@@ -162,10 +180,8 @@ public final class ConsumerGroup {
     public GroupReply.State state() {
         if (isEmpty()) {
             return GroupReply.State.EMPTY;
-        } else if (classic.isPresent()) {
-            return classic.get().phase() == ClassicGroupMetadata.Phase.STABLE
-                    ? GroupReply.State.STABLE
-                    : GroupReply.State.REBALANCING;
+        } else if (classic.isPresent() && classic.get().phase() != ClassicGroupMetadata.Phase.STABLE) {
+            return GroupReply.State.REBALANCING;
         }
         boolean stable = members.values().stream()
                 .allMatch(member -> member.revoking().isEmpty()

@@ -9,6 +9,17 @@ import io.millrace.broker.routing.PartitionKey;
  * therefore be truncated once all records that are still current have been written again.
  */
 public sealed interface CoordinatorRecord {
+    /** The key for the empty group id, because a key cannot be empty. It sorts first, and is not a valid id. */
+    String EMPTY_ID_KEY = "\0";
+
+    static String keyOf(String group) {
+        return group.isEmpty() ? EMPTY_ID_KEY : group;
+    }
+
+    static String groupOf(String key) {
+        return key.equals(EMPTY_ID_KEY) ? "" : key;
+    }
+
     String group();
 
     /**
@@ -37,8 +48,10 @@ public sealed interface CoordinatorRecord {
 
     record MemberTombstone(String group, String memberId) implements OfMember {}
 
-    /** The state of Kafka's classic protocol. A later {@link MemberRecord} discards it. */
+    /** The state of Kafka's classic protocol. If it has no members, any other member discards it. */
     record ClassicRecord(String group, ClassicGroupMetadata metadata) implements CoordinatorRecord {}
+
+    record TimeoutsRecord(String group, ConsumerTimeouts overrides) implements CoordinatorRecord {}
 
     record OffsetRecord(String group, PartitionKey partition, OffsetAndMetadata committed)
             implements CoordinatorRecord {}

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 
 /** A builder that collects the records of one decision of a {@link GroupStateMachine}. */
 final class DecisionBuilder {
@@ -16,6 +17,9 @@ final class DecisionBuilder {
 
     /** The sender of the command, if the decision has one. */
     Owner caller = Owner.NONE;
+
+    /** The earlier state of each mixed group whose members this decision has changed. */
+    final Map<String, MixedGroups.Before> mixedBefore = new TreeMap<>();
 
     private final Map<String, Long> epochs = new HashMap<>();
     /** The records by key. Only the last record for each key is written. */
@@ -48,6 +52,9 @@ final class DecisionBuilder {
                         || record instanceof CoordinatorRecord.PendingOffset)) {
             recordOwner(record.group(), ConsumerGroup.CREATOR);
         }
+        table.group(record.group())
+                .filter(group -> MixedGroups.isAffected(group, record))
+                .ifPresent(group -> mixedBefore.computeIfAbsent(group.name(), name -> MixedGroups.Before.of(group)));
         table.apply(record);
         Object key = keyOf(record);
         records.remove(key);
@@ -104,8 +111,9 @@ final class DecisionBuilder {
             return List.of(marker.group(), marker.producerId());
         } else if (record instanceof CoordinatorRecord.OwnerRecord owned) {
             return List.of(owned.group(), owned.memberId());
-        } else if (record instanceof CoordinatorRecord.ClassicRecord) {
-            return List.of(record.group());
+        } else if (record instanceof CoordinatorRecord.ClassicRecord
+                || record instanceof CoordinatorRecord.TimeoutsRecord) {
+            return List.of(record.group(), record.getClass());
         }
         return record.group();
     }

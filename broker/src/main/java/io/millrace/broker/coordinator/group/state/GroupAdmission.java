@@ -44,6 +44,8 @@ final class GroupAdmission {
             Identity sender = new Identity(it.memberId(), it.changes().instanceId());
             return checkHeartbeat(group, sender, it.epoch() == 0, it.changes().topics(), caller)
                     .or(() -> it.changes().pattern().flatMap(pattern -> checkPattern(group, sender, pattern, caller)));
+        } else if (command instanceof GroupCommand.Configure it) {
+            return checkCreation(group, !it.validateOnly(), caller);
         } else if (command instanceof GroupCommand.Leave it) {
             return checkMember(group, it.memberId(), caller);
         } else if (command instanceof GroupCommand.Classic it) {

@@ -121,7 +121,7 @@ public sealed interface GroupCommand {
 
     /**
      * Commits offsets for a Kafka client, whose group may use any protocol. A classic group rejects a commit with a
-     * {@link GroupReply.Classic}. A negative offset deletes the committed one.
+     * {@link GroupReply.Classic}.
      *
      * @param commit its epoch is the generation of a classic member, and negative for a standalone commit
      */
@@ -162,6 +162,15 @@ public sealed interface GroupCommand {
 
     /** Like {@link Describe}, but returns {@link GroupReply.ClassicDescribed} for a classic group. */
     record DescribeClassic(String group) implements GroupCommand {}
+
+    /** Changes the timeouts that are present. Returns {@link GroupReply.Configured} or an error. */
+    record Configure(
+            String group,
+            Optional<Long> sessionMillis,
+            Optional<Long> heartbeatMillis,
+            ConsumerTimeouts defaults,
+            boolean validateOnly)
+            implements GroupCommand {}
 
     /** Deletes an empty group. Returns {@link GroupReply.Done} or an error. */
     record Delete(String group) implements GroupCommand {}

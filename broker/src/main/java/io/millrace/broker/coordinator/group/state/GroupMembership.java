@@ -54,6 +54,10 @@ final class GroupMembership {
         });
     }
 
+    TopicsSnapshot topics() {
+        return topics;
+    }
+
     SessionTracker sessions() {
         return sessions;
     }
@@ -182,9 +186,14 @@ final class GroupMembership {
         return assigned(heartbeat.group(), heartbeat.memberId());
     }
 
-    /** Returns an error if the group's members use another protocol. */
+    /** Returns an error if the group's members use a protocol that cannot be mixed with the new member's. */
     Optional<ApiError> checkProtocol(String group, boolean isKafkaConsumer) {
-        if (table.group(group).filter(ConsumerGroup::hasClassicMembers).isPresent()) {
+        if (table.group(group)
+                .filter(ConsumerGroup::hasClassicMembers)
+                .filter(known -> !isKafkaConsumer
+                        || (known.members().isEmpty()
+                                && !MixedGroups.admitsConsumers(known.classic().orElseThrow())))
+                .isPresent()) {
             return Optional.of(new ApiError.InvalidRequest(
                     GroupCommand.PROTOCOL_FIELD,
                     "the members of group '" + group
@@ -306,6 +315,11 @@ final class GroupMembership {
         }
         reconcile(group.orElseThrow(), decision);
         return new GroupReply.Done();
+    }
+
+    void removeConsumers(ConsumerGroup group, Set<String> memberIds, DecisionBuilder decision) {
+        memberIds.forEach(id -> remove(group.name(), id, decision));
+        updateTargets(group, decision);
     }
 
     private void remove(String group, String memberId, DecisionBuilder decision) {

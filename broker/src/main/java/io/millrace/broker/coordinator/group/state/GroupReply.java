@@ -6,6 +6,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 
 /** A coordinator's response to a {@link GroupCommand}. The same compatibility rules apply. */
@@ -38,7 +39,9 @@ public sealed interface GroupReply {
      *
      * @param mustBeSent whether the response includes the assignment; otherwise it must omit it
      */
-    record ConsumerAssigned(Assigned current, boolean mustBeSent) implements GroupReply {}
+    record ConsumerAssigned(Assigned current, boolean mustBeSent, ConsumerTimeouts overrides) implements GroupReply {}
+
+    record Configured(ConsumerTimeouts overrides) implements GroupReply {}
 
     /** The outcome for each partition of the command, in order. */
     record OffsetsCommitted(List<CommitOutcome> outcomes) implements GroupReply {}
@@ -113,12 +116,13 @@ public sealed interface GroupReply {
             String protocol,
             String assignor,
             SortedMap<String, Member> members,
+            Set<String> classicMemberIds,
             List<OffsetEntry> offsets,
             SortedMap<Long, String> topicNames)
             implements GroupReply {
-        /** Returns whether the members are classic ones, which are presented like native members. */
-        public boolean usesClassicProtocol() {
-            return protocol.startsWith(ConsumerGroup.CLASSIC_PREFIX);
+        /** Returns whether a member uses Kafka's consumer protocol (KIP-848). */
+        public boolean usesConsumerProtocol() {
+            return protocol.equals("consumer");
         }
     }
 }

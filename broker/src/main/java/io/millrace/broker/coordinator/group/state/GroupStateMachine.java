@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -67,6 +68,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private final GroupMembership membership;
     private final KafkaConsumerMembership kafkaConsumers;
     private final ClassicMembership classic;
+    private final MixedGroups mixed;
     private final TransactionalOffsets transactions;
     private final OffsetCommits commits;
     private final GroupAdmission admission;
@@ -87,8 +89,9 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         this.table = table;
         this.authorizer = authorizer;
         this.membership = new GroupMembership(table, assignors, limits);
-        this.kafkaConsumers = new KafkaConsumerMembership(table, membership);
         this.classic = new ClassicMembership(table, limits);
+        this.mixed = new MixedGroups(table, membership, classic);
+        this.kafkaConsumers = new KafkaConsumerMembership(table, membership, mixed);
         this.transactions = new TransactionalOffsets(table, nowMillis);
         this.commits = new OffsetCommits(table, classic, transactions, this::markInUse);
         this.admission = new GroupAdmission(table, membership, classic.groups, limits.groupsMax());
@@ -127,13 +130,13 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     @Override
-    public Optional<String> keyAfter(String group) {
-        return table.nameAfter(group);
+    public Optional<String> keyAfter(String key) {
+        return table.keyAfter(key);
     }
 
     @Override
-    public List<CoordinatorRecord> snapshot(String group) {
-        return table.records(group);
+    public List<CoordinatorRecord> snapshot(String key) {
+        return table.records(CoordinatorRecord.groupOf(key));
     }
 
     @Override
@@ -153,6 +156,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     private StateChange<CoordinatorRecord, GroupReply> finish(DecisionBuilder decision) {
+        mixed.finish(decision);
         StateChange<CoordinatorRecord, GroupReply> change = decision.build();
         change.records().forEach(record -> trackEmptiness(record.group(), decision.nowMillis));
         return change;
@@ -170,6 +174,13 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         if (command instanceof GroupCommand.EndTransaction end) { // never rejected, so that no transaction hangs
             transactions.end(end, decision);
             return new GroupReply.Done();
+        } else if (command instanceof GroupCommand.ListPositions list) {
+            return positions(list.partition());
+        } else if (command instanceof GroupCommand.ListPending) {
+            return new GroupReply.PendingListed(transactions.listPending());
+        } else if (command instanceof GroupCommand.ListGroups) {
+            return new GroupReply.Listed(
+                    table.groups().values().stream().map(this::summary).toList());
         } else if (table.group(command.group()).filter(ConsumerGroup::isDamaged).isPresent()
                 && !(command instanceof GroupCommand.Describe
                         || command instanceof GroupCommand.DescribeClassic
@@ -191,15 +202,9 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             return fetchOffsets(fetch);
         } else if (command instanceof GroupCommand.Leave leave) {
             return membership.leave(leave, decision);
-        } else if (command instanceof GroupCommand.ListPositions list) {
-            return positions(list.partition());
-        } else if (command instanceof GroupCommand.ListPending) {
-            return new GroupReply.PendingListed(transactions.listPending());
-        } else if (command instanceof GroupCommand.ListGroups) {
-            return new GroupReply.Listed(
-                    table.groups().values().stream().map(this::summary).toList());
+
         } else if (command instanceof GroupCommand.Classic request) {
-            return classic.handle(request, decision);
+            return mixed.handle(request, decision);
         } else if (command instanceof GroupCommand.KafkaCommit commit) {
             return commits.commit(commit, decision);
         } else if (command instanceof GroupCommand.DeleteOffsets delete) {
@@ -214,6 +219,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
             return table.group(describe.group())
                     .map(this::describe)
                     .orElseGet(() -> error(new ApiError.UnknownGroup(describe.group())));
+        } else if (command instanceof GroupCommand.Configure change) {
+            return configure(change, decision);
         } else if (command instanceof GroupCommand.Delete delete) {
             return delete(delete, decision);
         }
@@ -296,6 +303,24 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     // Administration and expiry.
 
+    private GroupReply configure(GroupCommand.Configure change, DecisionBuilder decision) {
+        ConsumerTimeouts before = table.timeouts(change.group());
+        var after = new ConsumerTimeouts(
+                change.sessionMillis().orElse(before.sessionMillis()),
+                change.heartbeatMillis().orElse(before.heartbeatMillis()));
+        ConsumerTimeouts effective = after.orElse(change.defaults());
+        if (!after.equals(before) && effective.heartbeatMillis() >= effective.sessionMillis()) {
+            return error(new ApiError.InvalidRequest(
+                    "consumer.heartbeat.interval.ms",
+                    "is " + effective.heartbeatMillis() + ", but must be below the session timeout of "
+                            + effective.sessionMillis()));
+        } else if (!after.equals(before) && !change.validateOnly()) {
+            markInUse(change.group(), decision);
+            decision.emit(new CoordinatorRecord.TimeoutsRecord(change.group(), after));
+        }
+        return new GroupReply.Configured(after);
+    }
+
     private int memberCount(ConsumerGroup group) {
         return group.members().size() + classic.memberCount(group.name());
     }
@@ -303,6 +328,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     /** As in Kafka, a group that has only had standalone commits counts as a classic group without a protocol type. */
     private Optional<ClassicGroupMetadata> asClassic(ConsumerGroup group) {
         return classic.describe(group)
+                .filter(metadata -> group.members().isEmpty())
                 .or(() -> Optional.of(ClassicGroupMetadata.empty(0)).filter(empty -> group.epoch() == 0));
     }
 
@@ -328,15 +354,23 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 group.state(),
                 group.epoch(),
                 group.protocol(),
-                metadata.map(ClassicGroupMetadata::protocol).orElseGet(() -> TargetAssignmentBuilder.assignorOf(group)),
+                metadata.filter(known -> group.members().isEmpty())
+                        .map(ClassicGroupMetadata::protocol)
+                        .orElseGet(() -> TargetAssignmentBuilder.assignorOf(group)),
                 members,
-                offsetsOf(group),
+                members.keySet().stream()
+                        .filter(id -> group.member(id).isEmpty())
+                        .collect(Collectors.toSet()),
+                offsetsOf(group).stream()
+                        .filter(entry -> entry.committed().isPosition())
+                        .toList(),
                 topics.names(named));
     }
 
     private SortedMap<String, Member> membersOf(ConsumerGroup group, Optional<ClassicGroupMetadata> metadata) {
-        return metadata.map(known -> ClassicMembership.asNativeMembers(known, topics))
-                .orElseGet(() -> new TreeMap<>(group.members()));
+        SortedMap<String, Member> members = new TreeMap<>(group.members());
+        metadata.ifPresent(known -> members.putAll(ClassicMembership.asNativeMembers(known, topics)));
+        return members;
     }
 
     private GroupReply positions(PartitionKey partition) {
@@ -344,7 +378,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         for (ConsumerGroup group : table.groups().values()) {
             if (consumes(group, partition)) {
                 OffsetAndMetadata committed = group.offsets().get(partition);
-                positions.add(new GroupReply.Position(group.name(), committed == null ? -1 : committed.offset()));
+                positions.add(new GroupReply.Position(
+                        group.name(), committed == null ? -1 : Math.max(-1, committed.offset())));
             }
         }
         return new GroupReply.PositionsListed(positions);

@@ -131,14 +131,19 @@ public final class GroupTable {
         return Collections.unmodifiableSortedMap(groups);
     }
 
+    ConsumerTimeouts timeouts(String name) {
+        return group(name).map(ConsumerGroup::timeouts).orElse(ConsumerTimeouts.NONE);
+    }
+
     public Optional<ConsumerGroup> group(String name) {
         return Optional.ofNullable(groups.get(name));
     }
 
-    Optional<String> nameAfter(String name) {
+    Optional<String> keyAfter(String key) {
         return Stream.of(groups, transactions)
-                .flatMap(byName -> Stream.ofNullable(byName.higherKey(name)))
-                .min(Comparator.naturalOrder());
+                .flatMap(byName -> Stream.ofNullable(key.isEmpty() ? byName.ceilingKey(key) : byName.higherKey(key)))
+                .min(Comparator.naturalOrder())
+                .map(CoordinatorRecord::keyOf);
     }
 
     @Override

@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeSet;
 
 /**
  * Kafka's consumer protocol (KIP-848), on top of the members, sessions and target assignments of
@@ -34,8 +35,10 @@ final class KafkaConsumerMembership {
     private final GroupTable table;
     private final GroupMembership members;
     private final SessionTracker sessions;
+    private final MixedGroups mixed;
 
-    KafkaConsumerMembership(GroupTable table, GroupMembership members) {
+    KafkaConsumerMembership(GroupTable table, GroupMembership members, MixedGroups mixed) {
+        this.mixed = mixed;
         this.table = table;
         this.members = members;
         this.sessions = members.sessions();
@@ -49,13 +52,17 @@ final class KafkaConsumerMembership {
         if (problem.isPresent()) {
             return new GroupReply.Rejected(problem.get());
         }
+        if (found.isEmpty()) {
+            mixed.replaceClassicInstance(key.group(), heartbeat.changes().instanceId(), decision);
+        }
         Member member = member(key).orElseThrow();
         if (heartbeat.epoch() == 0 || heartbeat.epoch() == member.epoch()) {
             member = reconcile(key, heartbeat, member, decision);
         }
         return new GroupReply.ConsumerAssigned(
                 members.assignmentOf(member),
-                member.epoch() != heartbeat.epoch() || !member.revoking().isEmpty());
+                member.epoch() != heartbeat.epoch() || !member.revoking().isEmpty(),
+                table.timeouts(key.group()));
     }
 
     private Optional<Member> member(SessionTracker.Key key) {
@@ -118,16 +125,17 @@ final class KafkaConsumerMembership {
     }
 
     /** Returns the settings after a heartbeat, in which an absent value means that it is unchanged. */
-    private static MemberSettings settings(ConsumerHeartbeat heartbeat, MemberSettings before) {
+    private MemberSettings settings(ConsumerHeartbeat heartbeat, MemberSettings before) {
         GroupCommand.SettingsChanges changes = heartbeat.changes();
         String pattern = changes.pattern().orElse(before.pattern());
+        long override = table.timeouts(heartbeat.group()).sessionMillis();
         return new MemberSettings(
                 changes.topics().orElse(before.topics()),
                 pattern,
                 changes.instanceId().isEmpty() ? before.instanceId() : changes.instanceId(),
                 changes.rack().orElse(before.rack()),
                 changes.assignor().orElse(before.assignor()),
-                heartbeat.sessionTimeoutMillis(),
+                override > 0 ? override : heartbeat.sessionTimeoutMillis(),
                 changes.rebalanceTimeoutMillis().orElse(before.rebalanceTimeoutMillis()),
                 pattern.isEmpty() ? Optional.empty() : Optional.of(heartbeat.client()));
     }
@@ -177,15 +185,14 @@ final class KafkaConsumerMembership {
             SortedSet<PartitionKey> target,
             SortedMap<PartitionKey, Long> owned,
             DecisionBuilder decision) {
-        Map<PartitionKey, String> owners =
-                table.group(key.group()).orElseThrow().owners();
-        int before = owned.size();
-        for (PartitionKey partition : target) {
-            if (owners.getOrDefault(partition, key.memberId()).equals(key.memberId())) {
-                owned.computeIfAbsent(partition, granted -> decision.newEpoch(key.group()));
-            }
-        }
-        return owned.size() > before;
+        ConsumerGroup group = table.group(key.group()).orElseThrow();
+        Map<PartitionKey, String> owners = group.owners();
+        Set<PartitionKey> wanted = new TreeSet<>(target);
+        wanted.removeIf(partition -> owned.containsKey(partition)
+                || !owners.getOrDefault(partition, key.memberId()).equals(key.memberId()));
+        Set<PartitionKey> granted = mixed.acquire(group, wanted, decision);
+        granted.forEach(partition -> owned.put(partition, decision.newEpoch(key.group())));
+        return !granted.isEmpty();
     }
 
     /**

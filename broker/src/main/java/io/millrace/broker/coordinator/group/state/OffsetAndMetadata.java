@@ -14,6 +14,11 @@ public record OffsetAndMetadata(long offset, String metadata, int leaderEpoch) {
         this(offset, metadata, NO_LEADER_EPOCH);
     }
 
+    /** Returns false for a negative offset. Kafka clients can store one, and the native API treats it as absent. */
+    public boolean isPosition() {
+        return offset >= 0;
+    }
+
     /** Returns the estimated heap size of a stored offset. */
     long heapBytes() {
         return 128 + 2L * metadata.length();

@@ -94,10 +94,14 @@ final class OffsetCommits {
     /** Returns the rejection of a Kafka client's commit. As in Kafka, a rebalance does not reject a transaction. */
     private Optional<GroupReply> checkKafkaSender(
             GroupCommand.Commit commit, String instanceId, boolean transactional, DecisionBuilder decision) {
-        if ((commit.epoch() < 0 && isEmpty(commit.group()))
-                || table.group(commit.group())
-                        .filter(group -> !group.members().isEmpty())
-                        .isPresent()) {
+        ConsumerGroup group = table.group(commit.group()).orElse(null);
+        if (commit.epoch() < 0 && isEmpty(commit.group())) {
+            return checkSender(commit);
+        } else if (group == null) {
+            return transactional
+                    ? Optional.of(ClassicMembership.status(ClassicError.ILLEGAL_GENERATION))
+                    : rejected(new ApiError.UnknownGroup(commit.group()));
+        } else if (group.hasClassicMembers() ? group.member(commit.memberId()).isPresent() : !group.isEmpty()) {
             return checkSender(commit);
         }
         ClassicError error = classic.checkCommit(new GroupCommand.KafkaCommit(commit, instanceId), decision.nowMillis);
@@ -189,9 +193,7 @@ final class OffsetCommits {
                 offset.partition(),
                 pending -> commit.allowRewind() || pending.offset().offset() <= position,
                 decision);
-        if (position < 0) {
-            decision.emit(new CoordinatorRecord.OffsetTombstone(name, offset.partition()));
-        } else if (!before.equals(Optional.of(offset.committed()))) {
+        if (!before.equals(Optional.of(offset.committed()))) {
             decision.emit(new CoordinatorRecord.OffsetRecord(name, offset.partition(), offset.committed()));
         }
         return position;

@@ -11,6 +11,7 @@ import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -25,6 +26,8 @@ final class SubscriptionPatterns {
     private static final int INSTRUCTIONS_MAX = 2_000;
 
     private static final int COST_MAX = 250;
+    private static final java.util.regex.Pattern COUNTED_DOT =
+            java.util.regex.Pattern.compile("\\.\\{(?:\\d+,)?(\\d{1,3}),?}");
 
     /** The positions in {@link #topics} that each pattern matches. */
     private Map<String, BitSet> matches = Map.of();
@@ -46,22 +49,24 @@ final class SubscriptionPatterns {
 
     /**
      * Estimates the steps of a valid pattern for each character of a name. The literal start of an alternative is
-     * almost free, because it is visited once per name. Whatever follows a repetition or a group is not.
+     * almost free, because it is visited once per name. Whatever follows a repetition or a group is not. There, a
+     * literal has at most one partial match for each occurrence of its first character.
      */
     static int cost(String pattern) {
-        String text = pattern.replaceAll("\\\\Q([\\w.-]+)\\\\E", "$1")
-                .replaceAll("\\\\[-.dw]|\\[\\w[\\w.-]*]", "x")
-                .replace("(?:", "(");
-        if (Stream.of("\\", "[", "{", ")*", ")+", "(?").anyMatch(text::contains)) {
+        String text = simplify(pattern);
+        if (Stream.of("\\", "[", "{", "(?").anyMatch(text::contains)) {
             return Pattern.compile(pattern).programSize();
         }
         int cost = 1 + pattern.length() / TopicName.LENGTH_MAX;
         Deque<Boolean> groupsAtStart = new ArrayDeque<>();
-        boolean atStart = true;
+        boolean visitedOnce = !text.contains(")*") && !text.contains(")+");
+        boolean atStart = visitedOnce;
+        char literalStart = 0;
         for (int i = 0; i < text.length(); i++) {
-            switch (text.charAt(i)) {
+            char next = text.charAt(i);
+            switch (next) {
                 case '(' -> groupsAtStart.push(atStart);
-                case '|' -> atStart = groupsAtStart.isEmpty() || groupsAtStart.element();
+                case '|' -> atStart = groupsAtStart.isEmpty() ? visitedOnce : groupsAtStart.element();
                 case ')' -> {
                     groupsAtStart.poll();
                     atStart = false;
@@ -69,9 +74,26 @@ final class SubscriptionPatterns {
                 case '*', '+', '?' -> atStart = false;
                 default -> {}
             }
-            cost += atStart ? 0 : 1;
+            boolean isLiteral =
+                    (next >= 'a' && next <= 'z') || (next >= '0' && next <= '9') || next == '-' || next == '_';
+            if (!isLiteral || literalStart == 0) {
+                literalStart = isLiteral ? next : 0;
+            }
+            cost += atStart || (isLiteral && next != literalStart) ? 0 : 1;
         }
         return cost;
+    }
+
+    /** Rewrites the common escapes, classes and counts to literals and dots that cost about as much. */
+    private static String simplify(String pattern) {
+        String text = pattern.replaceAll("\\\\Q([\\w.-]+)\\\\E", "$1")
+                .replaceAll("\\\\[-._]", "-")
+                .replaceAll("\\\\[dDwWsS]", ".")
+                .replaceAll("\\[\\^?[\\w.-]+]", ".")
+                .replace("(?:", "(")
+                .replaceFirst("^\\(\\?i\\)", "")
+                .toLowerCase(Locale.ROOT);
+        return COUNTED_DOT.matcher(text).replaceAll(counted -> ".".repeat(Integer.parseInt(counted.group(1))) + "?");
     }
 
     /** Evaluates the patterns and topics that are new, and forgets all that are not given. */

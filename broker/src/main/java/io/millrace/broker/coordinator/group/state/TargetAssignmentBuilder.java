@@ -3,8 +3,10 @@ package io.millrace.broker.coordinator.group.state;
 import io.millrace.broker.coordinator.group.assign.AssignmentSpec;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,13 +18,16 @@ import java.util.stream.Collectors;
 
 /** The computation of a group's target assignment from its subscriptions and the existing topics. */
 final class TargetAssignmentBuilder {
+    /** Keeps the ids of classic members distinct from all others, which have no control characters. */
+    private static final String CLASSIC_ID_PREFIX = "\0";
+
     private final AssignorRegistry assignors;
 
     TargetAssignmentBuilder(AssignorRegistry assignors) {
         this.assignors = assignors;
     }
 
-    /** Returns the target assignment by member id. */
+    /** Returns the target assignment by member id. The part of the classic members is left out. */
     Map<String, SortedSet<PartitionKey>> of(ConsumerGroup group, TopicsSnapshot topics) {
         group.patterns.update(
                 group.members().values().stream()
@@ -32,27 +37,34 @@ final class TargetAssignmentBuilder {
                 topics);
         List<AssignmentSpec.Member> members = new ArrayList<>();
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
-        group.members().forEach((id, member) -> {
-            Set<Long> topicIds = resolveSubscription(member.settings(), group.patterns, topics, partitions);
+        Map<String, Member> all = new TreeMap<>(group.members());
+        group.classic().ifPresent(classic -> ClassicMembership.asNativeMembers(classic, topics)
+                .forEach((id, member) -> all.put(CLASSIC_ID_PREFIX + id, member)));
+        all.forEach((id, member) -> {
+            Set<Long> topicIds = resolveSubscription(member, group.patterns, topics, partitions);
             String instance = member.settings().instanceId();
             members.add(new AssignmentSpec.Member(
                     id, instance.isEmpty() ? id : instance, member.settings().rack(), topicIds, member.target()));
         });
-        return assignors.assign(assignorOf(group), new AssignmentSpec(members, partitions));
+        var targets = new LinkedHashMap<>(assignors.assign(assignorOf(group), new AssignmentSpec(members, partitions)));
+        targets.keySet().retainAll(group.members().keySet());
+        return targets;
     }
 
     private static Set<Long> resolveSubscription(
-            MemberSettings membership,
+            Member member,
             SubscriptionPatterns patterns,
             TopicsSnapshot topics,
             SortedMap<PartitionKey, Set<String>> partitions) {
+        MemberSettings membership = member.settings();
+        Operation required = member.isKafkaConsumer() ? Operation.DESCRIBE : Operation.READ;
         Set<Long> ids = new TreeSet<>();
         List<TopicsSnapshot.Topic> subscribed = new ArrayList<>();
         membership.topics().forEach(name -> topics.named(name).ifPresent(subscribed::add));
         patterns.matching(membership.pattern())
                 .filter(topic -> membership
                         .subscriber()
-                        .map(subscriber -> topics.isReadableBy(subscriber, topic))
+                        .map(subscriber -> topics.allows(subscriber, required, topic))
                         .orElse(true))
                 .forEach(subscribed::add);
         for (TopicsSnapshot.Topic topic : subscribed) {

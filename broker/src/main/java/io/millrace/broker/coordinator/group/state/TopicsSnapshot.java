@@ -87,11 +87,11 @@ public final class TopicsSnapshot {
         return all;
     }
 
-    boolean isReadableBy(MemberSettings.Subscriber subscriber, Topic topic) {
+    boolean allows(MemberSettings.Subscriber subscriber, Operation operation, Topic topic) {
         return authorizer.allows(
                 Principal.user(subscriber.user()),
                 InetSocketAddress.createUnresolved(subscriber.host(), 0),
-                Operation.READ,
+                operation,
                 Resource.topic(topic.name()));
     }
 

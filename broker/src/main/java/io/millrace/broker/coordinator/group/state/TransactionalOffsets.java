@@ -112,10 +112,7 @@ final class TransactionalOffsets {
         for (PendingOffset own : table.transactions(group).pendingOf(end.producerId())) {
             if (end.commit() && own.transactionNumber() == end.transactionNumber()) {
                 discard(group, own.partition(), other -> other.sequence() < own.sequence(), decision);
-                decision.emit(
-                        own.offset().offset() < 0
-                                ? new CoordinatorRecord.OffsetTombstone(group, own.partition())
-                                : new CoordinatorRecord.OffsetRecord(group, own.partition(), own.offset()));
+                decision.emit(new CoordinatorRecord.OffsetRecord(group, own.partition(), own.offset()));
             }
         }
         var marker = new CoordinatorRecord.MarkerRecord(group, end.producerId(), end.transactionNumber());

@@ -41,6 +41,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The handlers of DescribeConfigs, AlterConfigs and IncrementalAlterConfigs, for topics, brokers and groups. */
@@ -106,7 +107,12 @@ final class ConfigHandlers {
         return switch (ConfigResource.Type.forId(resource.resourceType())) {
             case TOPIC -> CompletableFuture.completedFuture(topicConfigs(resource.resourceName(), context));
             case BROKER -> brokerConfigs(resource.resourceName(), context);
-            case GROUP -> groups.describe(resource.resourceName(), context);
+            case GROUP ->
+                groups.describe(resource.resourceName(), context)
+                        .thenCombine(
+                                ConsumerGroupConfigs.describe(apis.consumerGroups(), resource.resourceName(), context),
+                                (share, consumer) ->
+                                        Stream.concat(consumer, share.stream()).toList());
             case CLIENT_METRICS, BROKER_LOGGER -> CompletableFuture.completedFuture(List.of());
             case UNKNOWN -> throw unsupported(resource.resourceType());
         };
@@ -217,7 +223,7 @@ final class ConfigHandlers {
             return switch (ConfigResource.Type.forId(alteration.type())) {
                 case TOPIC -> alterTopic(alteration, validateOnly, context).thenAccept(done -> {});
                 case BROKER -> alterBroker(alteration, validateOnly, context).thenAccept(done -> {});
-                case GROUP -> alterGroup(alteration, validateOnly, context);
+                case GROUP -> alterAnyGroup(alteration, validateOnly, context);
                 default -> throw unsupported(alteration.type());
             };
         };
@@ -232,6 +238,30 @@ final class ConfigHandlers {
                                         ? error.mapping(ApiError.InvalidRequest.class, Errors.INVALID_REQUEST)
                                                 .mapping(ApiError.UnknownBroker.class, Errors.INVALID_REQUEST)
                                         : error));
+    }
+
+    /** Consumer groups and share groups have separate coordinators. Neither changes if a value is invalid. */
+    private CompletionStage<Void> alterAnyGroup(Alteration alteration, boolean validateOnly, RequestContext context) {
+        String group = alteration.name();
+        ConfigChange change = new ConfigChange();
+        List<Operation> rest = new ArrayList<>();
+        for (Operation one : alteration.operations()) {
+            if (ConsumerGroupConfigs.NAMES.contains(one.name())) {
+                change.add(one.name(), one.type(), one.value());
+            } else {
+                rest.add(one);
+            }
+        }
+        if (!alteration.incremental()) {
+            change.resetOthers(ConsumerGroupConfigs.NAMES.stream());
+        } else if (rest.isEmpty() && !alteration.operations().isEmpty()) {
+            return ConsumerGroupConfigs.alter(apis.consumerGroups(), group, change, validateOnly, context);
+        }
+        Alteration share = new Alteration(alteration.type(), group, rest, alteration.incremental());
+        return ConsumerGroupConfigs.alter(apis.consumerGroups(), group, change, true, context)
+                .thenCompose(valid -> alterGroup(share, validateOnly, context))
+                .thenCompose(done ->
+                        ConsumerGroupConfigs.alter(apis.consumerGroups(), group, change, validateOnly, context));
     }
 
     private CompletionStage<AlterTopicResponse> alterTopic(

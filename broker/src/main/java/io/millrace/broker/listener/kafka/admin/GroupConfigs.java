@@ -99,7 +99,7 @@ final class GroupConfigs {
         return String.valueOf(Integer.parseInt(value) - 1);
     }
 
-    private static Throwable asInvalidConfig(Throwable thrown) {
+    static Throwable asInvalidConfig(Throwable thrown) {
         return ApiException.unwrap(thrown) instanceof ApiException failure
                         && KafkaErrors.of(failure.error()) == Errors.INVALID_REQUEST
                         && !(failure.error() instanceof ApiError.InvalidRequest invalid

@@ -29,6 +29,7 @@ import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.stream.IntStream;
@@ -39,6 +40,7 @@ final class ClassicGroupHandlers {
     private static final int NULL_PROTOCOL_VERSION = 7;
     private static final int SKIP_ASSIGNMENT_VERSION = 9;
     private static final int BATCH_LEAVE_VERSION = 3;
+    private static final int SYNC_PROTOCOL_VERSION = 5;
 
     private final ClassicGroupApi api;
 
@@ -94,6 +96,11 @@ final class ClassicGroupHandlers {
     }
 
     CompletionStage<SyncGroupResponseData> sync(SyncGroupRequestData data, KafkaRequest request) {
+        if (request.version() >= SYNC_PROTOCOL_VERSION
+                && (data.protocolType() == null || data.protocolName() == null)) {
+            return CompletableFuture.completedFuture(
+                    new SyncGroupResponseData().setErrorCode(Errors.INCONSISTENT_GROUP_PROTOCOL.code()));
+        }
         Map<String, Bytes> assignments = new HashMap<>();
         data.assignments().forEach(one -> assignments.put(one.memberId(), Bytes.wrap(one.assignment())));
         ClassicCommand sync = new ClassicCommand.Sync(

@@ -2,6 +2,7 @@ package io.millrace.broker.listener.kafka.group;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.group.ConsumerGroupApi;
+import io.millrace.broker.api.group.GroupRequestValidator;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
@@ -29,6 +30,7 @@ public final class ConsumerGroupHandlers {
     private static final int LEAVE_EPOCH = -1;
     private static final int STATIC_LEAVE_EPOCH = -2;
     private static final int UNCHANGED_TIMEOUT = -1;
+    private static final byte CLASSIC_MEMBER_TYPE = 0;
     private static final byte CONSUMER_MEMBER_TYPE = 1;
     private static final int DESCRIBED_GROUPS_MAX = 10_000;
 
@@ -64,6 +66,7 @@ public final class ConsumerGroupHandlers {
     private CompletionStage<ConsumerGroupHeartbeatResponseData> leave(
             ConsumerGroupHeartbeatRequestData data, KafkaRequest request) {
         boolean temporarily = data.memberEpoch() == STATIC_LEAVE_EPOCH;
+        GroupRequestValidator.check(!temporarily || data.instanceId() != null, "instance_id", "is required");
         return groups.leave(data.groupId(), data.memberId(), temporarily, request.context())
                 .thenApply(done -> new ConsumerGroupHeartbeatResponseData()
                         .setMemberId(data.memberId())
@@ -72,6 +75,7 @@ public final class ConsumerGroupHandlers {
 
     private CompletionStage<ConsumerGroupHeartbeatResponseData> renew(
             ConsumerGroupHeartbeatRequestData data, KafkaRequest request) {
+        GroupRequestValidator.check(!"".equals(data.instanceId()), "instance_id", "must not be empty");
         // From version 1 on, the consumer generates its id (KIP-1082).
         boolean needsId = request.version() == 0
                 && data.memberEpoch() == 0
@@ -126,7 +130,7 @@ public final class ConsumerGroupHandlers {
                     switch (invalid.field()) {
                         case "assignor" -> Errors.UNSUPPORTED_ASSIGNOR;
                         case "pattern" -> Errors.INVALID_REGULAR_EXPRESSION;
-                        case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.INCONSISTENT_GROUP_PROTOCOL;
+                        case ConsumerGroupApi.PROTOCOL_FIELD -> Errors.GROUP_ID_NOT_FOUND;
                         default -> Errors.INVALID_REQUEST;
                     };
             return code.code();
@@ -161,7 +165,7 @@ public final class ConsumerGroupHandlers {
         return new DescribedGroup()
                 .setGroupId(name)
                 .setErrorCode(Errors.GROUP_ID_NOT_FOUND.code())
-                .setErrorMessage("The group has no members with server-side assignment.");
+                .setErrorMessage("The group is a classic group.");
     }
 
     private DescribedGroup described(
@@ -171,7 +175,7 @@ public final class ConsumerGroupHandlers {
             KafkaRequest request) {
         DescribedGroup group = new DescribedGroup()
                 .setGroupId(name)
-                .setGroupState(state.stable() ? "Stable" : "Reconciling")
+                .setGroupState(state.members().isEmpty() ? "Empty" : state.stable() ? "Stable" : "Reconciling")
                 .setGroupEpoch(state.epoch())
                 .setAssignmentEpoch(state.epoch())
                 .setAssignorName(state.assignor())
@@ -185,13 +189,13 @@ public final class ConsumerGroupHandlers {
         return new ConsumerGroupDescribeResponseData.Member()
                 .setMemberId(member.memberId())
                 .setMemberEpoch(member.temporarilyLeft() ? STATIC_LEAVE_EPOCH : member.epoch())
-                .setMemberType(CONSUMER_MEMBER_TYPE)
+                .setMemberType(member.classic() ? CLASSIC_MEMBER_TYPE : CONSUMER_MEMBER_TYPE)
                 .setInstanceId(GroupCalls.orNull(member.instanceId()))
                 .setRackId(GroupCalls.orNull(member.rack()))
                 .setClientId(member.clientId())
                 .setClientHost(member.clientHost().isEmpty() ? "" : "/" + member.clientHost())
                 .setSubscribedTopicNames(member.topics())
-                .setSubscribedTopicRegex(GroupCalls.orNull(member.pattern()))
+                .setSubscribedTopicRegex(member.pattern())
                 .setAssignment(described(member.assignment()))
                 .setTargetAssignment(described(member.target()));
     }

@@ -6,6 +6,7 @@ import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.group.ClassicGroupApi;
+import io.millrace.broker.api.group.GroupRequestValidator;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.classic.ClassicGroupMetadata;
 import io.millrace.broker.classic.ClassicGroupMetadata.Phase;
@@ -109,7 +110,7 @@ final class GroupAdminHandlers {
                 .thenApply(new DescribeGroupsResponseData()::setGroups);
     }
 
-    /** As in Kafka, only a stable group shows its protocol, subscriptions and assignments. */
+    /** As in Kafka, only a stable group shows its protocol and subscriptions. */
     private static DescribedGroup described(String name, ClassicGroupMetadata group) {
         boolean stable = group.phase() == Phase.STABLE;
         DescribedGroup result = new DescribedGroup()
@@ -122,13 +123,11 @@ final class GroupAdminHandlers {
                     .setMemberId(member.id())
                     .setGroupInstanceId(GroupCalls.orNull(member.instanceId()))
                     .setClientId(member.clientId())
-                    .setClientHost(member.clientHost());
+                    .setClientHost(member.clientHost())
+                    .setMemberAssignment(group.assignment(member.id()).toByteArray());
             if (stable) {
-                described
-                        .setMemberMetadata(member.metadata(group.protocol())
-                                .orElse(Bytes.EMPTY)
-                                .toByteArray())
-                        .setMemberAssignment(group.assignment(member.id()).toByteArray());
+                described.setMemberMetadata(
+                        member.metadata(group.protocol()).orElse(Bytes.EMPTY).toByteArray());
             }
             result.members().add(described);
         }
@@ -212,10 +211,12 @@ final class GroupAdminHandlers {
     private CompletionStage<Void> deleteGroup(String group, RequestContext caller) {
         apis.access().require(caller, Operation.DELETE, Resource.group(group));
         var delete = DeleteGroupRequest.newBuilder().setGroup(group).build();
-        return exists(apis.queues().admin().forKafka().describe(group, caller))
-                .thenCompose(isShareGroup -> isShareGroup
-                        ? deleteShareGroup(group, caller)
-                        : apis.groups().deleteGroup(delete, caller).thenAccept(done -> {}));
+        CompletionStage<Boolean> shared = GroupRequestValidator.hasNameLength(group)
+                ? exists(apis.queues().admin().forKafka().describe(group, caller))
+                : CompletableFuture.completedFuture(false);
+        return shared.thenCompose(isShareGroup -> isShareGroup
+                ? deleteShareGroup(group, caller)
+                : apis.groups().deleteGroup(delete, caller).thenAccept(done -> {}));
     }
 
     private CompletionStage<Void> deleteShareGroup(String group, RequestContext caller) {

@@ -34,7 +34,12 @@ public final class GroupCalls {
 
     /** Returns a bit for each operation that the caller may perform on the group (KIP-430). */
     public static int authorizedOperations(AccessControl access, String group, KafkaRequest request) {
-        return Stream.of(Operation.READ, Operation.DELETE, Operation.DESCRIBE)
+        return Stream.of(
+                        Operation.READ,
+                        Operation.DELETE,
+                        Operation.DESCRIBE,
+                        Operation.DESCRIBE_CONFIGS,
+                        Operation.ALTER_CONFIGS)
                 .filter(operation -> access.allows(request.context(), operation, Resource.group(group)))
                 .mapToInt(
                         operation -> 1 << AclOperation.valueOf(operation.name()).code())

@@ -58,6 +58,7 @@ import java.util.function.Function;
 final class GroupOffsetHandlers {
     private static final int FETCH_GROUP_ERROR_VERSION = 2;
     private static final int FETCH_BATCH_VERSION = 8;
+    private static final int UNKNOWN_GROUP_VERSION = 9;
     private static final int TOPIC_ID_VERSION = 10;
     /** The version of TxnOffsetCommit that adds the group to the transaction (KIP-890). */
     private static final int ADDS_GROUP_VERSION = 5;
@@ -109,7 +110,13 @@ final class GroupOffsetHandlers {
                         Optional.empty(),
                         request.context()),
                 result -> committed(data, result.errors(), code(result.rejection()), request),
-                error -> committed(data, Map.of(), commitCode(error), request));
+                error -> committed(
+                        data,
+                        Map.of(),
+                        error instanceof ApiError.UnknownGroup && request.version() < UNKNOWN_GROUP_VERSION
+                                ? Errors.ILLEGAL_GENERATION.code()
+                                : commitCode(error),
+                        request));
     }
 
     private static short commitCode(ApiError error) {

@@ -5,7 +5,9 @@ import io.millrace.broker.coordinator.runtime.Decision;
 import io.millrace.broker.coordinator.runtime.StateChange;
 import io.millrace.broker.security.Authorizer;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -29,6 +31,9 @@ final class SimulatedCoordinator {
     final GroupStateMachine machine;
     /** The uncommitted decisions, in order. */
     final ArrayDeque<PendingDecision> pending = new ArrayDeque<>();
+
+    /** The deferred requests of classic members. */
+    private final Map<Object, Consumer<GroupReply>> held = new HashMap<>();
 
     private final InjectedBug bug;
     private final LongSupplier clock;
@@ -71,7 +76,17 @@ final class SimulatedCoordinator {
     }
 
     private void decide(Decision<CoordinatorRecord, GroupReply> decision, Consumer<GroupReply> replyTo) {
-        Runnable respond = () -> replyTo.accept(decision.reply());
+        boolean isHeld = decision.deferral().isPresent() && decision.reply() instanceof GroupReply.Classic;
+        if (isHeld) {
+            held.put(decision.deferral().get().waitKey(), replyTo);
+        }
+        Runnable respond = () -> {
+            decision.change().completions().forEach(done -> Optional.ofNullable(held.remove(done.waitKey()))
+                    .ifPresent(to -> to.accept(done.reply())));
+            if (!isHeld) {
+                replyTo.accept(decision.reply());
+            }
+        };
         if (bug == InjectedBug.RESPONDS_BEFORE_COMMIT) {
             respond.run();
             pending.add(new PendingDecision(decision.records(), () -> {}));

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
@@ -50,7 +51,9 @@ final class SimulatedMembers {
 
     enum Protocol {
         NATIVE,
-        KIP_848
+        KIP_848,
+        /** Classic and KIP-848 members. */
+        MIXED
     }
 
     static final String GROUP = "g";
@@ -67,7 +70,7 @@ final class SimulatedMembers {
     private boolean injectingFaults = true;
 
     private TopicsSnapshot topics;
-    private final List<PartitionKey> partitions = new ArrayList<>();
+    final List<PartitionKey> partitions = new ArrayList<>();
     private long topicIndex = 1;
 
     private final Map<PartitionKey, Long> committed = new HashMap<>();
@@ -150,8 +153,13 @@ final class SimulatedMembers {
     private void addMember() {
         SimulatedConsumer member = protocol == Protocol.NATIVE
                 ? new SimulatedMember()
-                : new SimulatedKafkaConsumer(
-                        this, random, "m" + nextMemberId++, random.nextBoolean() ? "" : "i" + random.nextInt(3));
+                : protocol == Protocol.MIXED && random.nextBoolean()
+                        ? new SimulatedClassicConsumer(this, random, "c" + nextMemberId++)
+                        : new SimulatedKafkaConsumer(
+                                this,
+                                random,
+                                "m" + nextMemberId++,
+                                random.nextBoolean() ? "" : "i" + random.nextInt(3));
         members.add(member);
         member.begin();
     }
@@ -189,16 +197,22 @@ final class SimulatedMembers {
 
     /** Sends a command and delivers the response. Either may be dropped, delayed or duplicated. */
     void send(GroupCommand command, Consumer<GroupReply> onResponse) {
+        send(command, () -> true, onResponse);
+    }
+
+    void send(GroupCommand command, BooleanSupplier deliverable, Consumer<GroupReply> onResponse) {
         int times = chance(5) ? 2 : 1;
         for (int i = 0; i < times; i++) {
             if (!chance(5)) {
-                environment.after(
-                        delay(),
-                        () -> environment.deliver(command, reply -> {
+                environment.after(delay(), () -> {
+                    if (deliverable.getAsBoolean()) {
+                        environment.deliver(command, reply -> {
                             if (!chance(5)) {
                                 environment.after(delay(), () -> onResponse.accept(reply));
                             }
-                        }));
+                        });
+                    }
+                });
             }
         }
     }
@@ -243,6 +257,12 @@ final class SimulatedMembers {
     /** Returns whether the log has removed the member since it got this epoch. */
     boolean wasRemoved(String id, long epoch) {
         return epoch <= removedEpochs.getOrDefault(id, 0L);
+    }
+
+    boolean isClassicMember(String id) {
+        return logged.group(GROUP).flatMap(ConsumerGroup::classic).stream()
+                .flatMap(classic -> classic.members().stream())
+                .anyMatch(member -> member.id().equals(id));
     }
 
     private Optional<Member> loggedMember(String id) {
@@ -475,9 +495,11 @@ final class SimulatedMembers {
         logged.apply(record);
         if (record instanceof CoordinatorRecord.OffsetRecord offsetRecord) {
             String committer = offsetRecord.committed().metadata();
-            if (loggedMember(committer)
-                    .filter(member -> member.heldSince().containsKey(offsetRecord.partition()))
-                    .isEmpty()) {
+            if (isClassicMember(committer)
+                    ? logged.group(GROUP).orElseThrow().owners().containsKey(offsetRecord.partition())
+                    : loggedMember(committer)
+                            .filter(member -> member.heldSince().containsKey(offsetRecord.partition()))
+                            .isEmpty()) {
                 throw new InvariantViolation(
                         committer + " committed " + offsetRecord.partition() + " without holding it");
             }

@@ -21,6 +21,9 @@ class SubscriptionPatternsTest {
         assertThat(List.of(
                         ".?".repeat(490),
                         "(|.)".repeat(240),
+                        ".*" + "ab".repeat(300),
+                        "(?i).*" + "aA".repeat(150),
+                        ".*" + ".{100}".repeat(3),
                         ".*[|]" + dots,
                         ".*\\|" + dots,
                         ".*(a|" + dots + ")",
@@ -76,5 +79,17 @@ class SubscriptionPatternsTest {
                         .map(name -> new Topic(name, name.hashCode(), List.of(Set.of())))
                         .toList(),
                 0);
+    }
+
+    @Test
+    void ordinaryPatternsAreAccepted() {
+        String tables =
+                IntStream.range(0, 45).mapToObj("customer_orders_%d"::formatted).collect(Collectors.joining("|"));
+        assertThat(List.of(
+                        "(prod|test)\\.[^.]+\\.(" + tables + ")",
+                        "(?i)^(\\w+\\.)*(" + tables + ")-v\\d{1,3}$",
+                        "reply-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}",
+                        "[a-zA-Z0-9._\\-]{1,249}"))
+                .allSatisfy(it -> assertThat(SubscriptionPatterns.validate(it)).isEmpty());
     }
 }

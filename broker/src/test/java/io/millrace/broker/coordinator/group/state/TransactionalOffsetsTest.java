@@ -173,7 +173,7 @@ class TransactionalOffsetsTest {
     @Test
     void sendersAreCheckedAndARejectedPartitionRejectsAll() {
         var stranger = new GroupCommand.TransactionalCommit(commit("b", 1, 5, true), Optional.of(""), 1, 1, false);
-        assertThat(handle(stranger)).isEqualTo(ClassicMembership.status(ClassicError.UNKNOWN_MEMBER_ID));
+        assertThat(handle(stranger)).isEqualTo(ClassicMembership.status(ClassicError.ILLEGAL_GENERATION));
         var settings = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", 9_000, 9_000, Optional.empty());
         handle(new GroupCommand.Heartbeat(G, "a", 0, Optional.of(settings), Set.of()));
 

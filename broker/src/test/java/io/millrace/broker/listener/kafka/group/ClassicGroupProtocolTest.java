@@ -236,7 +236,8 @@ class ClassicGroupProtocolTest {
 
         assertThat(fetch(group, id, version))
                 .containsExactly("42 " + (version >= 6 ? 3 : -1) + " kept NONE", "-1 -1  NONE", "-1 -1  NONE");
-        assertThat(fetch("", id, version)).containsOnly(version == 1 ? "-1 -1  INVALID_GROUP_ID" : "INVALID_GROUP_ID");
+        assertThat(fetch("\n", id, version))
+                .containsOnly(version == 1 ? "-1 -1  INVALID_GROUP_ID" : "INVALID_GROUP_ID");
     }
 
     @Test
@@ -368,6 +369,29 @@ class ClassicGroupProtocolTest {
         }
     }
 
+    @Test
+    void theNativeApiIgnoresNegativeOffsets() throws IOException {
+        var topic = new OffsetCommitRequestTopic()
+                .setName(TOPIC)
+                .setPartitions(List.of(offset(0, "").setCommittedOffset(-2)));
+        assertError(
+                commitError(new OffsetCommitRequestData().setGroupId("negative").setTopics(List.of(topic))),
+                Errors.NONE);
+
+        assertThat(nativeGroups
+                        .fetchOffsets(FetchOffsetsRequest.newBuilder()
+                                .setGroup("negative")
+                                .build())
+                        .getOffsetsList())
+                .isEmpty();
+        assertThat(nativeGroups
+                        .describeGroup(DescribeGroupRequest.newBuilder()
+                                .setGroup("negative")
+                                .build())
+                        .getPartitionsList())
+                .isEmpty();
+    }
+
     private static KafkaConsumer<byte[], byte[]> consumer(
             String group, Map<String, String> config, List<TopicPartition> revoked) {
         Properties properties = KafkaTestClient.properties(broker.clientPort());
@@ -418,6 +442,8 @@ class ClassicGroupProtocolTest {
 
     private static SyncGroupRequestData syncRequest(String group, JoinGroupResponseData joined) {
         return new SyncGroupRequestData()
+                .setProtocolType("connect")
+                .setProtocolName("p")
                 .setGroupId(group)
                 .setMemberId(joined.memberId())
                 .setGenerationId(joined.generationId())

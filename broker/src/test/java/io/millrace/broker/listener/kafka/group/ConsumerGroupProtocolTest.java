@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +45,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests KIP-848 with Kafka's consumer and with raw requests. */
 @Tag("slow")
@@ -174,6 +177,43 @@ class ConsumerGroupProtocolTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"RangeAssignor", "CooperativeStickyAssignor"})
+    void rollingRestartSwitchesTheProtocolInBothDirections(String assignor) throws Exception {
+        List<KafkaConsumer<String, String>> running = new ArrayList<>();
+        List<String> protocols = List.of("classic", "classic", "consumer", "consumer", "classic", "classic");
+        try {
+            for (int i = 0; i < protocols.size(); i++) {
+                Map<String, String> settings = new HashMap<>(Map.of("group.protocol", protocols.get(i)));
+                if (protocols.get(i).equals("classic")) {
+                    settings.put("partition.assignment.strategy", "org.apache.kafka.clients.consumer." + assignor);
+                    settings.putAll(Map.of("heartbeat.interval.ms", "50", "session.timeout.ms", "600000"));
+                }
+                if (i % 2 == 0) {
+                    settings.put("group.instance.id", "i");
+                }
+                if (running.size() == 2) {
+                    running.remove(0).close();
+                }
+                var started = consumer(assignor, settings);
+                running.add(started);
+                started.subscribe(List.of(TOPIC));
+                pollUntil(running, () -> running.stream()
+                        .allMatch(it -> it.assignment().size() == PARTITIONS / running.size()));
+
+                assertThat(running.stream().flatMap(it -> it.assignment().stream()))
+                        .doesNotHaveDuplicates();
+                assertThat(admin.describeConsumerGroups(List.of(assignor))
+                                .all()
+                                .get()
+                                .values())
+                        .allSatisfy(group -> assertThat(group.members()).hasSameSizeAs(running));
+            }
+        } finally {
+            running.forEach(KafkaConsumer::close);
+        }
+    }
+
     private static ConsumerGroupHeartbeatRequestData join(String group, String memberId) {
         return new ConsumerGroupHeartbeatRequestData()
                 .setGroupId(group)
@@ -225,7 +265,7 @@ class ConsumerGroupProtocolTest {
         assertThat(client.call(describe, 0, ConsumerGroupDescribeResponseData.class)
                         .groups())
                 .extracting(group -> Errors.forCode(group.errorCode()))
-                .containsExactly(Errors.GROUP_ID_NOT_FOUND, Errors.GROUP_ID_NOT_FOUND, Errors.INVALID_GROUP_ID);
+                .containsExactly(Errors.NONE, Errors.GROUP_ID_NOT_FOUND, Errors.INVALID_GROUP_ID);
     }
 
     @Test
@@ -270,7 +310,7 @@ class ConsumerGroupProtocolTest {
     }
 
     @Test
-    void classicMemberCannotJoinAConsumerGroup() throws IOException {
+    void classicMemberWithoutASubscriptionCannotShareAGroup() throws IOException {
         call(join("mixed", "m"), 1);
         var classic = new JoinGroupRequestData()
                 .setGroupId("mixed")
@@ -284,6 +324,6 @@ class ConsumerGroupProtocolTest {
         call(heartbeat("mixed", "m", -1), 1);
         assertThat(client.call(classic, 3, JoinGroupResponseData.class).errorCode())
                 .isZero();
-        assertThat(errorOf(join("mixed", "m"))).isEqualTo(Errors.INCONSISTENT_GROUP_PROTOCOL);
+        assertThat(errorOf(join("mixed", "m"))).isEqualTo(Errors.GROUP_ID_NOT_FOUND);
     }
 }

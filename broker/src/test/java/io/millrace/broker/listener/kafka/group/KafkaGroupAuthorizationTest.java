@@ -16,6 +16,8 @@ import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.shaded.kafka.common.message.ConsumerGroupHeartbeatRequestData;
+import io.millrace.shaded.kafka.common.message.ConsumerGroupHeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData.DeletableGroupResult;
@@ -89,7 +91,7 @@ class KafkaGroupAuthorizationTest {
                         .commitOffsets(offsets.setGroup(group).build());
             }
             grant(broker, Operation.READ, Resource.Type.GROUP);
-            grant(broker, Operation.READ, Resource.Type.TOPIC);
+            grant(broker, Operation.DESCRIBE, Resource.Type.TOPIC);
 
             assertThat(alice.call(
                                     new FindCoordinatorRequestData().setCoordinatorKeys(NAMES),
@@ -112,6 +114,8 @@ class KafkaGroupAuthorizationTest {
             assertThat(alice.call(new LeaveGroupRequestData().setGroupId("secret"), 5, LeaveGroupResponseData.class)
                             .errorCode())
                     .isEqualTo(GROUP_DENIED);
+            assertConsumerGetsOnlyGrantedTopic(alice);
+            grant(broker, Operation.READ, Resource.Type.TOPIC);
             assertThat(shareHeartbeat(alice, "secret", "granted")).isEqualTo(GROUP_DENIED);
             assertThat(shareHeartbeat(alice, "granted", "secret")).isEqualTo(TOPIC_DENIED);
             var shareFetch = new ShareFetchRequestData().setGroupId("secret").setMemberId("member");
@@ -160,6 +164,23 @@ class KafkaGroupAuthorizationTest {
                     .extracting(DeletableGroupResult::errorCode)
                     .containsExactly(NONE, GROUP_DENIED);
         }
+    }
+
+    private static void assertConsumerGetsOnlyGrantedTopic(KafkaTestClient client) throws IOException {
+        var join = new ConsumerGroupHeartbeatRequestData()
+                .setGroupId("granted")
+                .setMemberId("m")
+                .setRebalanceTimeoutMs(1)
+                .setTopicPartitions(List.of());
+        var type = ConsumerGroupHeartbeatResponseData.class;
+        assertThat(client.call(join.duplicate().setSubscribedTopicNames(NAMES), 1, type)
+                        .errorCode())
+                .isEqualTo(TOPIC_DENIED);
+        assertThat(client.call(join.setSubscribedTopicRegex(".*"), 1, type)
+                        .assignment()
+                        .topicPartitions())
+                .hasSize(1);
+        client.call(join.setMemberEpoch(-1), 1, type);
     }
 
     private static List<Short> commit(KafkaTestClient client, String group) throws IOException {
