@@ -154,7 +154,7 @@ test('a queue shows its leases and redrives its dead letters', async context => 
   context.after(() => consumer.kill());
   const send = request => consumer.stdin.write(JSON.stringify(request));
   const settle = how => send({ settlements: [{ topic: TOPIC, offsets: [0], ...how }] });
-  send({ subscribe: { group: QUEUE, topics: [TOPIC], clientId: 'worker-7' }, credits: 2 });
+  send({ subscribe: { group: QUEUE, topics: [TOPIC], clientId: 'worker-7' }, credits: 3 });
   await follow('Queues');
   await follow(QUEUE);
   await follow('In flight');
@@ -167,6 +167,13 @@ test('a queue shows its leases and redrives its dead letters', async context => 
   await follow(`${TOPIC}-0 @ 0`);
   await see(`${TOPIC}.dlq`, row(QUEUE));
   await page.goBack();
+  await perform('Redrive', {}, row(PAYLOAD));
+  await see('No dead letters.');
+  await follow('In flight');
+  await see('worker-7', row('Leased'));
+  settle({ action: 'REJECT', reason: 'failed again' });
+  await follow('Dead letters');
+  await see('failed again');
   await perform('Redrive all');
   await follow('In flight');
   await see('worker-7', row('Leased'));
@@ -218,6 +225,24 @@ test('a group shows its lag, and resets offsets only after a preview', async () 
   await click('Reset offsets', dialog());
   await gone(dialog());
   assert.equal(committed(), '120');
+});
+
+test('a queue resets its start offsets only after a preview', async () => {
+  const group = `idle-${RUN}`;
+  const start = () =>
+    grpc('QueueService/DescribeShareGroup', { group }).partitions.find(one => one.partition === 1).startOffset;
+  grpc('QueueService/ResetShareGroup', { group, partitions: [{ topic: TOPIC }], offset: 23 });
+  await follow('Queues');
+  await follow(group);
+  await see('Start offset');
+  await click('Reset offsets');
+  await fill({ 'Reset to': 'Latest' });
+  await click('Preview');
+  await see('Skips 97');
+  assert.equal(start(), '23');
+  await click('Reset offsets', dialog());
+  await gone(dialog());
+  assert.equal(start(), '120');
 });
 
 test('a message is traced by its key, and its partition shows the Raft state', async () => {

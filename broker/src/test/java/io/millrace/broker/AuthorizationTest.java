@@ -89,6 +89,8 @@ class AuthorizationTest {
             entry("ListDeadLetters", "{'group':'$G','topic':'$T'}"),
             entry("GetDeadLetter", "{'topic':'$T'}"),
             entry("RedriveDeadLetters", "{'group':'$G','topic':'$T'}"),
+            entry("RedriveDeadLetter", "{'group':'$G','topic':'$T'}"),
+            entry("ResetShareGroup", "{'group':'$G','partitions':[{'topic':'$T'}],'earliest':true}"),
             entry("PurgeDeadLetters", "{'group':'$G','topic':'$T'}"),
             entry("LeaveGroup", "{'group':'$G','memberId':'m'}"),
             entry("FetchOffsets", "{'group':'$G','partitions':[{'topic':'$T'}]}"),
@@ -141,7 +143,7 @@ class AuthorizationTest {
             entry("CheckAcl", "{'principal':'User:$U','operation':'READ','resourceType':'CLUSTER'}"),
             entry("AlterQuota", "{'principal':'User:$U','connections':5}"));
 
-    /** The errors of the authorized requests that cannot succeed with one broker. */
+    /** The errors of the authorized requests that cannot succeed with one broker and this test's data. */
     private static final Map<String, String> ERRORS = Map.of(
             "TransferLeader",
             "UNKNOWN_BROKER",
@@ -150,6 +152,8 @@ class AuthorizationTest {
             "UnregisterBroker",
             "UNKNOWN_BROKER",
             "SkipStalledWrite",
+            "INVALID_REQUEST",
+            "RedriveDeadLetter",
             "INVALID_REQUEST",
             "RemoveVoter",
             "UNKNOWN_BROKER");

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
@@ -218,6 +219,38 @@ class WorkQueueTest {
             thread.interrupt();
         }
         assertThat(demo.get()).isEmpty();
+    }
+
+    @Test
+    void resetRepeatsAndSkipsMessagesOfAGroupWithoutMembers() {
+        client.admin().createTopic("again", 1, 1);
+        send("again", "k", "ann", "bob", "cy");
+        assertThat(cli("queue reset-offsets again --to 2 -t again:0")).containsPattern("again +0 +- +2");
+        assertThat(cli("queue reset-offsets again --to earliest --dry-run")).containsPattern("again +0 +2 +0");
+        assertThat(cli("queue consume again -n 1 -g again")).isEqualTo("cy\n");
+
+        cli("queue reset-offsets again --to earliest");
+
+        assertThat(valueOf(next(client.queue("again", "again")))).isEqualTo("ann");
+        assertThatThrownBy(() -> admin.resetOffsets("again", List.of(), OffsetReset.Target.End.LATEST, true))
+                .isInstanceOfSatisfying(
+                        MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(ErrorCode.GROUP_NOT_EMPTY));
+    }
+
+    @Test
+    void singleDeadLetterIsRedrivenOnceAndOnlyToItsGroup() {
+        create("one", Map.of());
+        send("one", "k", "ann");
+        cli("queue consume one -n 1 --reject bounced -g one");
+        awaitDeadLetter("one", "one");
+        assertThatThrownBy(() -> admin.redriveDeadLetter("other", "one", 0, 0)).hasMessageContaining("of this group");
+
+        cli("dlq redrive one -g one --id 0:0");
+
+        assertThat(admin.listDeadLetters("one", "one", 10)).isEmpty();
+        assertThat(cli("queue consume one -n 1 -g one")).isEqualTo("ann\n");
+        assertThat(cli("message trace one --key k")).contains("then redriven");
+        assertThatThrownBy(() -> admin.redriveDeadLetter("one", "one", 0, 0)).hasMessageContaining("already redriven");
     }
 
     /** Creates a topic and a group with the same name. */

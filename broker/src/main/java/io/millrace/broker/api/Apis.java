@@ -265,7 +265,7 @@ public record Apis(
                         access, backend.topics(), backend.groups(), leaders, timeouts, settings.kafkaConsumers()),
                 new GroupOffsetsApi(access, backend.topics(), backend.groups(), commits, timeouts),
                 consume,
-                QueueApis.create(shares),
+                QueueApis.create(shares, groups),
                 new TraceApi(shares, backend.groups(), inspection),
                 new TransactionApi(
                         access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),

@@ -211,10 +211,10 @@ public final class GroupCommands implements Runnable {
             name = "reset-offsets",
             mixinStandardHelpOptions = true,
             description = "Reset the committed offsets of a group. The group must have no members.")
-    static final class ResetOffsets extends ClientCommand {
+    static class ResetOffsets extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(paramLabel = "GROUP", description = "Group id.")
-        private String group;
+        String group;
 
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Option(
@@ -234,10 +234,10 @@ public final class GroupCommands implements Runnable {
         private List<String> topics = new ArrayList<>();
 
         @Option(names = "--dry-run", description = "Show the new offsets without committing them.")
-        private boolean dryRun;
+        boolean dryRun;
 
         /** The parsed value of {@code --to}. */
-        private OffsetReset.Target target = OffsetReset.Target.End.EARLIEST;
+        OffsetReset.Target target = OffsetReset.Target.End.EARLIEST;
 
         /** The values of {@code --topic} that name a whole topic. */
         private final List<String> wholeTopics = new ArrayList<>();
@@ -281,7 +281,7 @@ public final class GroupCommands implements Runnable {
 
         private List<OffsetReset> reset(MillraceClient client) {
             if (partitions.isEmpty()) {
-                return client.admin().resetOffsets(group, wholeTopics, target, dryRun);
+                return resetTopics(client, wholeTopics);
             }
             List<TopicPartition> selected = new ArrayList<>(partitions);
             for (String topic : wholeTopics) {
@@ -290,6 +290,14 @@ public final class GroupCommands implements Runnable {
                     selected.add(new TopicPartition(topic, partition));
                 }
             }
+            return resetPartitions(client, selected);
+        }
+
+        List<OffsetReset> resetTopics(MillraceClient client, List<String> names) {
+            return client.admin().resetOffsets(group, names, target, dryRun);
+        }
+
+        List<OffsetReset> resetPartitions(MillraceClient client, List<TopicPartition> selected) {
             return client.admin().resetPartitionOffsets(group, selected, target, dryRun);
         }
 

@@ -9,9 +9,11 @@ import io.millrace.cli.support.Json;
 import io.millrace.cli.support.Table;
 import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.client.queue.ShareGroupListing;
+import io.millrace.protocol.TopicPartition;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -35,6 +37,7 @@ public final class QueueCommands extends CommandGroup {
                 .addSubcommand(new ListAll(console))
                 .addSubcommand(new Describe(console))
                 .addSubcommand(new Configure(console))
+                .addSubcommand(new ResetStartOffsets(console))
                 .addSubcommand(new Delete(console));
     }
 
@@ -170,6 +173,25 @@ public final class QueueCommands extends CommandGroup {
         @Override
         protected void run(MillraceClient client) {
             console.print(settingsTable(client.queueAdmin().alterGroup(name, changes, reset)));
+        }
+    }
+
+    @Command(
+            name = "reset-offsets",
+            description = "Reset the start offsets of a share group that has no members, and discard its retries.")
+    static final class ResetStartOffsets extends GroupCommands.ResetOffsets {
+        ResetStartOffsets(Console console) {
+            super(console);
+        }
+
+        @Override
+        List<OffsetReset> resetTopics(MillraceClient client, List<String> names) {
+            return client.queueAdmin().resetOffsets(group, names, target, dryRun);
+        }
+
+        @Override
+        List<OffsetReset> resetPartitions(MillraceClient client, List<TopicPartition> selected) {
+            return client.queueAdmin().resetPartitionOffsets(group, selected, target, dryRun);
         }
     }
 

@@ -55,6 +55,10 @@ record StateFilter(Map<TopicPartition, Long> ends, boolean allTopics, boolean se
             if (end >= 0) {
                 kept.addCursors(cursor.toBuilder()
                         .setPosition(Math.min(end, cursor.getPosition()))
+                        .clearRedrivenOffsets()
+                        .addAllRedrivenOffsets(cursor.getRedrivenOffsetsList().stream()
+                                .filter(offset -> offset < end)
+                                .toList())
                         .setRedriveEnd(Math.min(end, cursor.getRedriveEnd()))
                         .setResolvedEnd(Math.min(end, cursor.getResolvedEnd())));
             } else if (has(topic)) {

@@ -12,6 +12,8 @@ import io.millrace.client.queue.DeadLetter;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -144,9 +146,7 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Override
         protected void validate() {
-            if (!id.matches("[0-9]{1,9}:[0-9]{1,18}")) {
-                throw usageError("invalid id '" + id + "': expected PARTITION:OFFSET, for example 0:17");
-            }
+            checkId(id, this::usageError);
         }
 
         @Override
@@ -164,14 +164,33 @@ public final class DeadLetterCommands extends CommandGroup {
             mixinStandardHelpOptions = true,
             description = "Deliver the dead letters of a group again, to that group only.")
     static final class Redrive extends GroupScoped {
+        @Option(
+                names = "--id",
+                paramLabel = "ID",
+                description = "Redrive only this dead letter: PARTITION:OFFSET, as printed by 'dlq list'.")
+        private @Nullable String id;
+
         Redrive(Console console) {
             super(console);
         }
 
         @Override
+        protected void validate() {
+            if (id != null) {
+                checkId(id, this::usageError);
+            }
+        }
+
+        @Override
         protected void run(MillraceClient client) {
-            client.queueAdmin().redriveDeadLetters(group, topic);
-            console.print("redriving the dead letters of " + topic + " to " + Text.printable(group) + "\n");
+            if (id == null) {
+                client.queueAdmin().redriveDeadLetters(group, topic);
+            } else {
+                String[] at = id.split(":", 2);
+                client.queueAdmin().redriveDeadLetter(group, topic, Integer.parseInt(at[0]), Long.parseLong(at[1]));
+            }
+            String letters = id == null ? "the dead letters" : "dead letter " + id;
+            console.print("redriving " + letters + " of " + topic + " to " + Text.printable(group) + "\n");
         }
     }
 
@@ -192,6 +211,12 @@ public final class DeadLetterCommands extends CommandGroup {
         protected void run(MillraceClient client) {
             client.queueAdmin().purgeDeadLetters(group, topic);
             console.print("purged the dead letters of " + topic + " for " + Text.printable(group) + "\n");
+        }
+    }
+
+    private static void checkId(String id, Function<String, RuntimeException> usageError) {
+        if (!id.matches("[0-9]{1,9}:[0-9]{1,18}")) {
+            throw usageError.apply("invalid id '" + id + "': expected PARTITION:OFFSET, for example 0:17");
         }
     }
 }

@@ -1,6 +1,8 @@
 package io.millrace.client.queue;
 
+import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.TopicPartition;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -57,6 +59,32 @@ public interface QueueAdmin {
     void deleteGroup(String group);
 
     /**
+     * Sets the start offsets of a share group, and creates the group if necessary. The group discards its pending
+     * retries and delivery counts in these topics.
+     *
+     * @param group the group's name
+     * @param topics the topics to reset; if empty, all topics that the group has read
+     * @param target the new position
+     * @param dryRun if true, only computes the result and changes nothing
+     * @return the old and new start offset of each partition
+     * @throws MillraceException GROUP_NOT_EMPTY if it has members or leases
+     */
+    List<OffsetReset> resetOffsets(String group, List<String> topics, OffsetReset.Target target, boolean dryRun);
+
+    /**
+     * Like {@link #resetOffsets}, for individual partitions.
+     *
+     * @param group the group's name
+     * @param partitions the partitions to reset; must not be empty
+     * @param target the new position
+     * @param dryRun if true, only computes the result and changes nothing
+     * @return the old and new start offset of each partition
+     * @throws MillraceException GROUP_NOT_EMPTY if it has members or leases
+     */
+    List<OffsetReset> resetPartitionOffsets(
+            String group, Collection<TopicPartition> partitions, OffsetReset.Target target, boolean dryRun);
+
+    /**
      * Lists the dead letters that were neither redriven nor purged.
      *
      * @param group the group that failed to process them, or empty for the records that routes could not copy
@@ -86,6 +114,17 @@ public interface QueueAdmin {
      * @throws MillraceException UNKNOWN_GROUP
      */
     void redriveDeadLetters(String group, String topic);
+
+    /**
+     * Delivers one dead letter again. It is then no longer listed, and {@link #redriveDeadLetters} skips it.
+     *
+     * @param group the group that failed to process it
+     * @param topic the original topic
+     * @param partition the partition of the dead-letter topic
+     * @param offset the offset in the dead-letter topic
+     * @throws MillraceException INVALID_REQUEST if it belongs to another group, or was already redriven or purged
+     */
+    void redriveDeadLetter(String group, String topic, int partition, long offset);
 
     /**
      * Discards the current dead letters of a group. The records stay in their topic until retention removes them.

@@ -63,6 +63,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
@@ -305,20 +306,42 @@ public final class GroupApi {
     }
 
     public CompletionStage<ResetOffsetsResponse> resetOffsets(ResetOffsetsRequest request, RequestContext context) {
-        access.require(context, Operation.READ, Resource.group(request.getGroup()));
-        access.requireTopics(
-                context, Operation.READ, request.getPartitionsList().stream().map(TopicPartitions::getTopic));
-        return request.getDryRun()
-                ? reset(request, context)
-                : access.audited(
-                        context,
-                        Resource.group(request.getGroup()),
-                        "reset-offsets",
-                        GroupConversions.auditDetails(request),
-                        () -> reset(request, context));
+        return runReset(request, context, "reset-offsets", () -> reset(request, context));
     }
 
-    private CompletionStage<ResetOffsetsResponse> reset(ResetOffsetsRequest request, RequestContext context) {
+    /** Authorizes and runs the reset of a consumer group or a share group. It is audited unless it is a dry run. */
+    public CompletionStage<ResetOffsetsResponse> runReset(
+            ResetOffsetsRequest request,
+            RequestContext context,
+            String action,
+            Supplier<CompletionStage<List<GroupCoordinatorClient.Reset>>> reset) {
+        Resource group = Resource.group(request.getGroup());
+        access.require(context, Operation.READ, group);
+        access.requireTopics(
+                context, Operation.READ, request.getPartitionsList().stream().map(TopicPartitions::getTopic));
+        var done = request.getDryRun()
+                ? reset.get()
+                : access.audited(context, group, action, GroupConversions.auditDetails(request), reset);
+        return done.thenApply(all -> ResetOffsetsResponse.newBuilder()
+                .addAllOffsets(all.stream().map(GroupConversions::reset).toList())
+                .build());
+    }
+
+    /** Selects the partitions of an authorized reset, and looks up their new offsets. */
+    public CompletionStage<List<GroupCoordinatorClient.Reset>> planReset(
+            ResetOffsetsRequest request, Map<PartitionKey, Long> before, RequestContext context) {
+        List<PartitionTarget> consumed = before.keySet().stream()
+                .flatMap(key -> topics.topicWithId(key.topicId()).stream())
+                .map(topic -> topics.partition(topic, 0))
+                .toList();
+        List<PartitionTarget> chosen = request.getPartitionsCount() == 0
+                ? allPartitionsOfTopics(consumed, context)
+                : targets(request.getPartitionsList());
+        return groups.planReset(chosen, before, resetTarget(request), timeout(context));
+    }
+
+    private CompletionStage<List<GroupCoordinatorClient.Reset>> reset(
+            ResetOffsetsRequest request, RequestContext context) {
         checkGroupOrEmpty(request.getGroup());
         GroupCoordinatorClient.ResetTarget to = resetTarget(request);
         List<PartitionTarget> chosen = targets(request.getPartitionsList());
@@ -330,11 +353,7 @@ public final class GroupApi {
                                 : chosen,
                         to,
                         request.getDryRun(),
-                        timeout(context))
-                .thenApply(resets -> ResetOffsetsResponse.newBuilder()
-                        .addAllOffsets(
-                                resets.stream().map(GroupConversions::reset).toList())
-                        .build());
+                        timeout(context));
     }
 
     /**

@@ -7,11 +7,14 @@ import static io.millrace.broker.api.group.GroupRequestValidator.checkTopics;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.coordinator.share.DeadLetterHeaders;
+import io.millrace.broker.coordinator.share.ShareScanner;
 import io.millrace.broker.coordinator.share.state.ShareCommand;
+import io.millrace.broker.coordinator.share.state.ShareReply;
 import io.millrace.broker.coordinator.transfer.model.ReadResult;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -21,18 +24,21 @@ import io.millrace.protocol.v1.ListDeadLettersRequest;
 import io.millrace.protocol.v1.ListDeadLettersResponse;
 import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.PurgeDeadLettersResponse;
+import io.millrace.protocol.v1.RedriveDeadLetterRequest;
+import io.millrace.protocol.v1.RedriveDeadLetterResponse;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersResponse;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
  * The operations on dead letters. {@code queues.proto} documents them, and {@code permissions.md} explains their
  * rights. All groups share a topic's dead-letter topic. Each group has an offset in it, below which its own dead letters
- * were redriven or purged. Thread-safe.
+ * were redriven or purged. It also remembers the later ones that were redriven individually. Thread-safe.
  */
 public final class DeadLetterApi {
     private static final int PAGE_SIZE_DEFAULT = 100;
@@ -63,17 +69,18 @@ public final class DeadLetterApi {
         check(request.getPageToken().matches("[0-9]{0,18}"), "page_token", "must be a next_page_token, or empty");
         long pageOffset = Long.parseLong("0" + request.getPageToken());
         backend.fetchQuota().require(caller.principal(), 0);
-        CompletionStage<Map<Long, Long>> resolved = ofRoutes
+        CompletionStage<Map<Long, ShareReply.RedriveProgress>> resolved = ofRoutes
                 ? CompletableFuture.completedFuture(Map.of())
                 : backend.coordinators()
                         .describe(request.getGroup(), backend.deadline(caller))
-                        .thenApply(group -> group.resolvedOffsets());
+                        .thenApply(group -> group.redrives());
         return resolved.thenCompose(offsets -> {
             PartitionKey partition = deadLetterPartition(request.getTopic()).orElse(null);
             if (partition == null) {
                 return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
             }
-            long from = Math.max(pageOffset, offsets.getOrDefault(partition.topicId(), 0L));
+            var progress = offsets.getOrDefault(partition.topicId(), ShareReply.RedriveProgress.NONE);
+            long from = Math.max(pageOffset, progress.resolvedOffset());
             return backend.reader()
                     .read(
                             partition,
@@ -81,7 +88,7 @@ public final class DeadLetterApi {
                             SCAN_RECORDS_MAX,
                             SCAN_BYTES_MAX,
                             0,
-                            read -> page(request, charged(read, caller)));
+                            read -> page(request, progress.redrivenOffsets(), charged(read, caller)));
         });
     }
 
@@ -89,18 +96,21 @@ public final class DeadLetterApi {
         String name = DeadLetterHeaders.topicOf(request.getTopic());
         requireRead(caller, name);
         PartitionTarget target = backend.topics().partition(backend.topics().topic(name), request.getPartition());
-        long offset = request.getOffset();
+        return readOne(target, request.getOffset(), caller)
+                .thenApply(record -> ShareConversions.toDeadLetter(target.partition(), record)
+                        .build());
+    }
+
+    private CompletionStage<StoredRecord> readOne(PartitionTarget target, long offset, RequestContext caller) {
         check(offset >= 0, "offset", "must not be negative");
         backend.fetchQuota().require(caller.principal(), 0);
         return backend.reader().readAt(target.key(), List.of(offset), 1).thenApply(read -> {
             if (read.records().isEmpty()) {
                 throw new ApiError.OffsetOutOfRange(
-                                name, target.partition(), offset, read.logStartOffset(), read.endOffset())
+                                target.topic(), target.partition(), offset, read.logStartOffset(), read.endOffset())
                         .asException();
             }
-            return ShareConversions.toDeadLetter(
-                            target.partition(), charged(read, caller).records().get(0))
-                    .build();
+            return charged(read, caller).records().get(0);
         });
     }
 
@@ -116,6 +126,42 @@ public final class DeadLetterApi {
                         Map.of("topic", request.getTopic()),
                         () -> resolve(request.getGroup(), request.getTopic(), /* redrive= */ true, caller))
                 .thenApply(done -> RedriveDeadLettersResponse.getDefaultInstance());
+    }
+
+    public CompletionStage<RedriveDeadLetterResponse> redriveDeadLetter(
+            RedriveDeadLetterRequest request, RequestContext caller) {
+        requireRead(caller, request.getTopic());
+        requireRead(caller, DeadLetterHeaders.topicOf(request.getTopic()));
+        return access.change(
+                caller,
+                Operation.READ,
+                Resource.group(request.getGroup()),
+                "redrive-dead-letter",
+                Map.of("topic", request.getTopic(), "offset", request.getOffset()),
+                () -> redriveOne(request, caller));
+    }
+
+    private CompletionStage<RedriveDeadLetterResponse> redriveOne(
+            RedriveDeadLetterRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        checkName("group", group);
+        check(request.getPartition() == 0, "partition", "must be 0, which holds all dead letters");
+        TopicMetadata topic = backend.topics().topic(request.getTopic());
+        TopicMetadata letters = backend.topics().topic(DeadLetterHeaders.topicOf(topic.name()));
+        long deadline = backend.deadline(caller);
+        return readOne(backend.topics().partition(letters, 0), request.getOffset(), caller)
+                .thenCompose(record -> {
+                    var location = ShareScanner.locateDeadLetter(group, topic, letters.id(), record);
+                    check(
+                            location.isPresent(),
+                            "offset",
+                            "is not a dead letter of this group; see `millrace dlq list`");
+                    var command = new ShareCommand.RedriveOne(
+                            group, ShareScanner.describe(location.orElseThrow(), topic, record));
+                    return backend.coordinators(caller)
+                            .redriveOne(command, deadline)
+                            .thenApply(done -> RedriveDeadLetterResponse.getDefaultInstance());
+                });
     }
 
     public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(
@@ -143,18 +189,19 @@ public final class DeadLetterApi {
                 .offsets(partition)
                 .thenApply(log -> new ShareCommand.ResolveDeadLetters(
                         group, topicId, partition.topicId(), log.lastStableOffset(), redrive))
-                .thenCompose(command -> backend.coordinators()
+                .thenCompose(command -> backend.coordinators(caller)
                         .resolveDeadLetters(command, deadline)
                         .thenAccept(done -> {}));
     }
 
-    private static ListDeadLettersResponse page(ListDeadLettersRequest request, ReadResult read) {
+    private static ListDeadLettersResponse page(ListDeadLettersRequest request, Set<Long> redriven, ReadResult read) {
         int limit = request.getLimit() == 0 ? PAGE_SIZE_DEFAULT : request.getLimit();
         ListDeadLettersResponse.Builder page = ListDeadLettersResponse.newBuilder();
         long next = read.nextOffset();
         for (StoredRecord record : read.records()) {
             DeadLetter.Builder letter = ShareConversions.toDeadLetter(0, record);
-            if (letter.getGroup().equals(request.getGroup())
+            if (!redriven.contains(record.offset())
+                    && letter.getGroup().equals(request.getGroup())
                     && letter.getOriginalTopic().equals(request.getTopic())) {
                 if (page.getDeadLettersCount() == limit) {
                     next = record.offset();

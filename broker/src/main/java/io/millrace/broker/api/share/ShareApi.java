@@ -192,13 +192,17 @@ public final class ShareApi {
         requireMember(member.group(), member.memberId(), caller);
         backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
         check(member.topics().size() <= TOPICS_MAX, "topics", "must have at most " + TOPICS_MAX + " entries");
-        checkTopics(member.topics());
+        checkConsumable(member.topics());
+        checkOptional("client_id", member.clientId());
+    }
+
+    static void checkConsumable(List<String> topics) {
+        checkTopics(topics);
         check(
-                member.topics().stream().allMatch(topic -> topic.length() <= TOPIC_LENGTH_MAX),
+                topics.stream().allMatch(topic -> topic.length() <= TOPIC_LENGTH_MAX),
                 "topics",
                 "must have names of at most " + TOPIC_LENGTH_MAX
                         + " characters, so that they can have dead-letter topics");
-        checkOptional("client_id", member.clientId());
     }
 
     /** Authorizes a member, and validates its names. */

@@ -6,6 +6,7 @@ import io.millrace.broker.coordinator.share.DeadLetterHeaders;
 import io.millrace.broker.coordinator.share.state.MessageLocation;
 import io.millrace.broker.coordinator.share.state.PortableShareState;
 import io.millrace.broker.coordinator.share.state.ShareEffect;
+import io.millrace.broker.coordinator.share.state.ShareLimits;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -14,6 +15,7 @@ import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;
 import io.millrace.protocol.v1.ImportStateResponse;
 import io.millrace.protocol.v1.ShareGroupBackup;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -76,7 +78,8 @@ public final class ShareBackupApi {
                     .setPosition(cursor.position())
                     .setDeadLettered(cursor.deadLettered())
                     .setRedriveEnd(cursor.redriveEnd())
-                    .setResolvedEnd(cursor.resolvedEnd());
+                    .setResolvedEnd(cursor.resolvedEnd())
+                    .addAllRedrivenOffsets(cursor.redrivenOffsets());
         }
         for (PortableShareState.Unfinished message : state.messages()) {
             MessageLocation location = message.location();
@@ -109,6 +112,10 @@ public final class ShareBackupApi {
     private PortableShareState.Cursor cursor(ShareGroupBackup.Cursor cursor) {
         boolean redrives = cursor.getPartition() == REDRIVE_PARTITION;
         check(cursor.getPosition() >= (redrives ? 0 : ShareEffect.UNDECIDED), "cursors", "a position is negative");
+        check(
+                cursor.getRedrivenOffsetsCount() <= ShareLimits.SINGLE_REDRIVES_MAX,
+                "redriven_offsets",
+                "must have at most " + ShareLimits.SINGLE_REDRIVES_MAX + " elements");
         long topicId =
                 keyOf(cursor.getTopic(), redrives ? 0 : cursor.getPartition()).topicId();
         return new PortableShareState.Cursor(
@@ -117,7 +124,8 @@ public final class ShareBackupApi {
                 cursor.getPosition(),
                 cursor.getDeadLettered(),
                 cursor.getRedriveEnd(),
-                cursor.getResolvedEnd());
+                cursor.getResolvedEnd(),
+                redrives ? cursor.getRedrivenOffsetsList() : List.of());
     }
 
     private PortableShareState.Unfinished message(ShareGroupBackup.Unfinished message) {

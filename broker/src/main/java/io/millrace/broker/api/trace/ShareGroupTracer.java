@@ -161,7 +161,7 @@ final class ShareGroupTracer {
         }
         return message.setState(State.DONE)
                 .setSummary((group.discards() ? "Acknowledged or discarded" : "Acknowledged")
-                        + ", unless the group started after it or had another filter then.");
+                        + ", unless the group started or was reset after it, or had another filter then.");
     }
 
     private ShareMessage.Builder withLetter(
@@ -169,7 +169,10 @@ final class ShareGroupTracer {
         message.setDeadLetter(position(deadLetterTopic, 0, letter.offset())).setFailureReason(letter.reason());
         String written =
                 "Dead-lettered to " + deadLetterTopic + " at offset " + letter.offset() + " (" + letter.reason() + ")";
-        if (letter.topicId() != redrive.deadLetterTopicId() || letter.offset() >= redrive.resolvedOffset()) {
+        if (letter.topicId() == redrive.deadLetterTopicId()
+                && redrive.redrivenOffsets().contains(letter.offset())) {
+            return message.setState(State.DONE).setSummary(written + ", and then redriven and acknowledged.");
+        } else if (letter.topicId() != redrive.deadLetterTopicId() || letter.offset() >= redrive.resolvedOffset()) {
             return message.setState(State.DEAD_LETTERED).setSummary(written + ".");
         } else if (letter.offset() >= redrive.position() && letter.offset() < redrive.endOffset()) {
             return message.setState(State.DEAD_LETTERED).setSummary(written + ". Its redrive is in progress.");

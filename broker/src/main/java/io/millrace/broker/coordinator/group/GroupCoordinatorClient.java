@@ -426,8 +426,14 @@ public final class GroupCoordinatorClient {
             committedPartitions.add(new PartitionTarget(
                     known.topicNames().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
         }));
+        return planReset(chosen.apply(committedPartitions), before, to, timeoutMillis);
+    }
+
+    /** Looks up the new offset of each partition. */
+    public CompletionStage<List<Reset>> planReset(
+            List<PartitionTarget> targets, Map<PartitionKey, Long> before, ResetTarget to, long timeoutMillis) {
         CompletionStage<List<Reset>> plan = CompletableFuture.completedFuture(new ArrayList<>());
-        for (PartitionTarget target : chosen.apply(committedPartitions)) {
+        for (PartitionTarget target : targets) {
             plan = plan.thenCombine(offsets(target, to.timestampMillis(), timeoutMillis), (list, offsets) -> {
                 list.add(new Reset(
                         target,

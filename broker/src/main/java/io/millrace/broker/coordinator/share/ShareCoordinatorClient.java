@@ -23,6 +23,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -129,6 +130,26 @@ public final class ShareCoordinatorClient {
 
     public CompletionStage<?> resolveDeadLetters(ShareCommand.ResolveDeadLetters command, long deadlineMillis) {
         return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
+    }
+
+    public CompletionStage<?> redriveOne(ShareCommand.RedriveOne command, long deadlineMillis) {
+        return send(command, CommandKind.WRITE, 0, deadlineMillis);
+    }
+
+    /** Creates the group if necessary. It is not repeated, because consumers may have made progress in between. */
+    public CompletionStage<?> setStartOffsets(
+            String group, List<ShareCommand.StartOffsets> starts, boolean kafka, long deadlineMillis) {
+        var command = new ShareCommand.Reset(group, starts, List.of(), Optional.of(nonce()), kafka);
+        return coordinators
+                .ensureTopic(Math.max(1, deadlineMillis - gateway.nowMillis()))
+                .thenCompose(topic -> send(topic, command, CommandKind.WRITE, 0, deadlineMillis));
+    }
+
+    /** Returns those of the topics in which the group had start offsets. */
+    public CompletionStage<Set<Long>> deleteStartOffsets(String group, List<Long> topicIds, long deadlineMillis) {
+        var command = new ShareCommand.Reset(group, List.of(), topicIds, Optional.empty(), /* kafka= */ true);
+        return send(command, CommandKind.WRITE, 0, deadlineMillis)
+                .thenApply(reply -> ((ShareReply.WasReset) reply).removedTopicIds());
     }
 
     /** Returns the groups of the selected coordinators, ordered by name. */

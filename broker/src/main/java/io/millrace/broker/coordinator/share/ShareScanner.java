@@ -8,6 +8,8 @@ import io.millrace.broker.coordinator.transfer.InternalProducer;
 import io.millrace.broker.coordinator.transfer.PartitionReader;
 import io.millrace.broker.coordinator.transfer.TopicResolver;
 import io.millrace.broker.coordinator.transfer.model.ReadResult;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.broker.filter.FilterScan;
 import io.millrace.broker.filter.RecordFilter;
 import io.millrace.broker.routing.PartitionKey;
@@ -23,6 +25,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.LongConsumer;
 import net.jpountz.xxhash.XXHash64;
@@ -30,7 +33,7 @@ import net.jpountz.xxhash.XXHashFactory;
 import org.jspecify.annotations.Nullable;
 
 /** The performer of {@link ShareEffect.Scan}. Thread-safe. */
-final class ShareScanner {
+public final class ShareScanner {
     private static final int READ_BYTES = 1 << 20;
     /** The hashes are stored, so the function must never change. A collision only makes two keys wait for each other. */
     private static final XXHash64 KEY_HASH = XXHashFactory.safeInstance().hash64();
@@ -80,7 +83,15 @@ final class ShareScanner {
                         scan.recordsMax(),
                         READ_BYTES,
                         scan.waitMillis(),
-                        read -> select(scan, topic, read));
+                        read -> select(scan, topic, read))
+                .exceptionally(thrown -> {
+                    // Kafka's API can set a start offset that the log has not reached yet.
+                    if (ApiException.unwrap(thrown) instanceof ApiException known
+                            && known.error() instanceof ApiError.OffsetOutOfRange) {
+                        return new ShareCommand.Postponed(scan.group(), scan.id());
+                    }
+                    throw new CompletionException(ApiException.unwrap(thrown));
+                });
     }
 
     /** A scan is charged only for the records that it skips. The others are charged when they are delivered or fail. */
@@ -111,11 +122,9 @@ final class ShareScanner {
             } else if (filter.test(record) == RecordFilter.Result.MATCH) {
                 Optional<MessageLocation> location = locate(scan, topic, record);
                 if (location.isPresent()) {
-                    int size = InternalProducer.sizeOf(record);
-                    selectedBytes += size - RecordBatch.HEADER_SIZE;
-                    size += RecordLimits.headerOverheadBytes(record.headers().size());
-                    messages.add(new ShareCommand.ScannedMessage(
-                            location.get(), hash(topic, record.key()), record.timestampMillis(), size));
+                    ShareCommand.ScannedMessage message = describe(location.get(), topic, record);
+                    selectedBytes += message.sizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
+                    messages.add(message);
                 }
             }
         }
@@ -128,15 +137,31 @@ final class ShareScanner {
         if (scan.redrivenTopicId() == 0) {
             return Optional.of(new MessageLocation(scan.partition(), record.offset()));
         }
+        return locateDeadLetter(scan.group(), topic, scan.partition().topicId(), record);
+    }
+
+    /** Returns the message that a record of a dead-letter topic holds, unless it is from another group or topic. */
+    public static Optional<MessageLocation> locateDeadLetter(
+            String group, TopicMetadata topic, long deadLetterTopicId, StoredRecord record) {
         return DeadLetterHeaders.parse(record)
-                .filter(letter ->
-                        letter.group().equals(scan.group()) && letter.topic().equals(topic.name()))
+                .filter(letter -> letter.group().equals(group) && letter.topic().equals(topic.name()))
                 .map(letter -> new MessageLocation(
                         // The topic may have been recreated with fewer partitions.
                         new PartitionKey(topic.id(), letter.partition() % topic.partitionCount()),
                         letter.offset(),
-                        scan.partition().topicId(),
+                        deadLetterTopicId,
                         record.offset()));
+    }
+
+    /** Returns what a group tracks about a record. */
+    public static ShareCommand.ScannedMessage describe(
+            MessageLocation location, TopicMetadata topic, StoredRecord record) {
+        int size = InternalProducer.sizeOf(record) + headerOverheadBytes(record);
+        return new ShareCommand.ScannedMessage(location, hash(topic, record.key()), record.timestampMillis(), size);
+    }
+
+    private static int headerOverheadBytes(StoredRecord record) {
+        return RecordLimits.headerOverheadBytes(record.headers().size());
     }
 
     private static long hash(TopicMetadata topic, @Nullable Bytes key) {

@@ -20,8 +20,12 @@ import io.millrace.protocol.v1.PurgeDeadLettersResponse;
 import io.millrace.protocol.v1.QueueServicePowerApi;
 import io.millrace.protocol.v1.ReceiveRequest;
 import io.millrace.protocol.v1.ReceiveResponse;
+import io.millrace.protocol.v1.RedriveDeadLetterRequest;
+import io.millrace.protocol.v1.RedriveDeadLetterResponse;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersResponse;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.ResetOffsetsResponse;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import java.util.concurrent.CompletionStage;
 
@@ -87,5 +91,16 @@ final class QueueGrpcService implements QueueServicePowerApi {
     public CompletionStage<PurgeDeadLettersResponse> purgeDeadLetters(
             PurgeDeadLettersRequest request, Metadata metadata) {
         return apis.deadLetters().purgeDeadLetters(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<RedriveDeadLetterResponse> redriveDeadLetter(
+            RedriveDeadLetterRequest request, Metadata metadata) {
+        return apis.deadLetters().redriveDeadLetter(request, CallContexts.of(metadata));
+    }
+
+    @Override
+    public CompletionStage<ResetOffsetsResponse> resetShareGroup(ResetOffsetsRequest request, Metadata metadata) {
+        return apis.offsets().resetShareGroup(request, CallContexts.of(metadata));
     }
 }

@@ -38,6 +38,7 @@ import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
+import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.RouteRequest;
@@ -140,6 +141,10 @@ final class JsonActions {
                 DeleteShareGroupRequest.getDefaultInstance(),
                 apis.queues().admin()::deleteShareGroup);
         actions.add(
+                "reset-share-group",
+                ResetOffsetsRequest.getDefaultInstance(),
+                apis.queues().offsets()::resetShareGroup);
+        actions.add(
                 "list-dead-letters",
                 ListDeadLettersRequest.getDefaultInstance(),
                 apis.queues().deadLetters()::listDeadLetters);
@@ -151,6 +156,10 @@ final class JsonActions {
                 "redrive-dead-letters",
                 RedriveDeadLettersRequest.getDefaultInstance(),
                 apis.queues().deadLetters()::redriveDeadLetters);
+        actions.add(
+                "redrive-dead-letter",
+                RedriveDeadLetterRequest.getDefaultInstance(),
+                apis.queues().deadLetters()::redriveDeadLetter);
         actions.add(
                 "purge-dead-letters",
                 PurgeDeadLettersRequest.getDefaultInstance(),

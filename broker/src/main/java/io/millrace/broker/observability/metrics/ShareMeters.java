@@ -23,7 +23,7 @@ public final class ShareMeters {
                     outcome,
                     Counter.builder("millrace.share.messages")
                             .description("Messages of the share groups that this broker coordinates. The outcome is"
-                                    + " delivered, acknowledged, retried, dead_lettered, discarded, lost or"
+                                    + " delivered, acknowledged, retried, dead_lettered, discarded, redriven, lost or"
                                     + " filter_failed.")
                             .tag("outcome", outcome.name().toLowerCase(Locale.ROOT))
                             .register(registry));

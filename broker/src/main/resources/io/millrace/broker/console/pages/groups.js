@@ -24,7 +24,7 @@ function GroupList({ lags }) {
 function Group({ group }) {
   const description = useLoad(() => get('groups', group));
   const actions = description.data && html`
-    <${ResetOffsets} ...${description.data} />
+    <${ResetOffsets} action="reset-offsets" ...${description.data} />
     <${Action} label="Delete group" title="Delete group ${group}" danger
       run=${() => change('delete-group', { group }).then(() => go(['groups']))}>
       <p>This deletes the group's committed offsets. The group must have no members.</p>
@@ -56,14 +56,14 @@ function Group({ group }) {
     <//>`;
 }
 
-function ResetOffsets({ group, partitions }) {
+export function ResetOffsets({ action, group, partitions, children }) {
   const request = ({ topic, to, offset, time }) => ({
     group,
     partitions: topic ? [{ topic }] : [],
     ...{ offset: { offset: +offset }, time: { timestampMillis: Date.parse(time) } }[to] ?? { [to]: true },
   });
   const preview = async values => html`
-    <${Table} rows=${(await query('reset-offsets', { ...request(values), dryRun: true })).offsets} columns=${[
+    <${Table} rows=${(await query(action, { ...request(values), dryRun: true })).offsets} columns=${[
       ['Partition', one => `${one.topic}-${one.partition}`],
       ['Now', one => one.before],
       ['After', one => one.after],
@@ -72,8 +72,9 @@ function ResetOffsets({ group, partitions }) {
   const topics = Object.fromEntries([['', 'All topics'], ...partitions.map(({ topic }) => [topic, topic])]);
   return html`
     <${Action} label="Reset offsets" danger preview=${preview}
-      run=${values => change('reset-offsets', request(values))}>
+      run=${values => change(action, request(values))}>
       <p>Stop the group's consumers first.</p>
+      ${children}
       <${Field} label="Topic" name="topic" options=${topics} initial="" />
       <${Position} />
     <//>`;

@@ -6,6 +6,7 @@ import {
   Action, badge, Card, CloseButton, Dialog, Empty, Facts, go, html, link, loaded, Page, partitionLink, Settings, Table,
   Tabs, traceLink,
 } from '../ui.js';
+import { ResetOffsets } from './groups.js';
 
 const stateOf = group => group.paused ? 'PAUSED' : 'ACTIVE';
 
@@ -29,6 +30,9 @@ function QueueList() {
 function Queue({ group, tab }) {
   const description = useLoad(() => get('share-groups', group));
   const actions = html`
+    <${ResetOffsets} action="reset-share-group" ...${description.data}>
+      <p>This discards pending retries and delivery counts. Dead letters stay.</p>
+    <//>
     <${Action} label="Delete group" title="Delete share group ${group}" danger
       run=${() => change('delete-share-group', { group }).then(() => go(['queues']))}>
       <p>This deletes the group's progress and settings. The group must have no members.</p>
@@ -114,6 +118,11 @@ function DeadLetters({ group, topic }) {
           ['Retries', one => one.retryCount],
           ['Reason', one => one.failureReason],
           ['', one => html`<button onClick=${() => select(one)}>View</button>`],
+          ['', ({ partition, record: { offset } }) => html`
+            <${Action} label="Redrive" title="Redrive dead letter ${partition}:${offset}"
+              run=${() => change('redrive-dead-letter', { group, topic, partition, offset })}>
+              <p>This delivers the message again, to ${group} only. "Redrive all" then skips it.</p>
+            <//>`],
         ]} />
         ${(pageToken || nextPageToken) && html`
           <div class="row end">

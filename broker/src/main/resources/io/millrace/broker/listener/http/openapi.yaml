@@ -1272,6 +1272,28 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/redrive-dead-letter:
+    post:
+      tags: [changes]
+      operationId: redriveDeadLetter
+      summary: Deliver one dead letter to its group again (QueueService.RedriveDeadLetter)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [group, topic, offset]
+              additionalProperties: false
+              properties:
+                group: {type: string}
+                topic: {type: string}
+                partition: {type: integer}
+                offset: {type: integer, description: The offset in the dead-letter topic}
+            example: {group: workers, topic: orders, partition: 0, offset: 17}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/purge-dead-letters:
     post:
       tags: [changes]
@@ -1363,51 +1385,25 @@ paths:
         required: true
         content:
           application/json:
-            schema:
-              type: object
-              required: [group]
-              additionalProperties: false
-              properties:
-                group: {type: string}
-                partitions:
-                  type: array
-                  description: >-
-                    Empty selects all partitions of the topics for which the group has offsets. A topic without a
-                    partition list selects all of its partitions
-                  items:
-                    type: object
-                    required: [topic]
-                    additionalProperties: false
-                    properties:
-                      topic: {type: string}
-                      partitions: {type: array, items: {type: integer}}
-                earliest: {const: true}
-                latest: {const: true}
-                timestampMillis: {type: integer}
-                offset: {type: integer}
-                dryRun: {type: boolean}
+            schema: {$ref: "#/components/schemas/OffsetResetRequest"}
             example: {group: billing, partitions: [{topic: orders}], earliest: true, dryRun: true}
       responses:
-        "200":
-          description: The offsets before and after the reset
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [offsets]
-                additionalProperties: false
-                properties:
-                  offsets:
-                    type: array
-                    items:
-                      type: object
-                      required: [topic, partition, before, after]
-                      additionalProperties: false
-                      properties:
-                        topic: {type: string}
-                        partition: {type: integer}
-                        before: {$ref: "#/components/schemas/MaybeCount"}
-                        after: {$ref: "#/components/schemas/Count"}
+        "200": {$ref: "#/components/responses/OffsetResets"}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/reset-share-group:
+    post:
+      tags: [changes]
+      operationId: resetShareGroup
+      summary: Reset the start offsets of a share group that has no members (QueueService.ResetShareGroup)
+      description: Set exactly one of earliest, latest, timestampMillis and offset.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/OffsetResetRequest"}
+            example: {group: billing, partitions: [{topic: orders}], earliest: true, dryRun: true}
+      responses:
+        "200": {$ref: "#/components/responses/OffsetResets"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/identity:
     get:
@@ -1680,7 +1676,50 @@ components:
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Error"}
+    OffsetResets:
+      description: The offsets before and after the reset
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [offsets]
+            additionalProperties: false
+            properties:
+              offsets:
+                type: array
+                items:
+                  type: object
+                  required: [topic, partition, before, after]
+                  additionalProperties: false
+                  properties:
+                    topic: {type: string}
+                    partition: {type: integer}
+                    before: {$ref: "#/components/schemas/MaybeCount"}
+                    after: {$ref: "#/components/schemas/Count"}
   schemas:
+    OffsetResetRequest:
+      type: object
+      required: [group]
+      additionalProperties: false
+      properties:
+        group: {type: string}
+        partitions:
+          type: array
+          description: >-
+            Empty selects all partitions of the topics for which the group has offsets. A topic without a
+            partition list selects all of its partitions
+          items:
+            type: object
+            required: [topic]
+            additionalProperties: false
+            properties:
+              topic: {type: string}
+              partitions: {type: array, items: {type: integer}}
+        earliest: {const: true}
+        latest: {const: true}
+        timestampMillis: {type: integer}
+        offset: {type: integer}
+        dryRun: {type: boolean}
     Error:
       type: object
       required: [reason, message, data]

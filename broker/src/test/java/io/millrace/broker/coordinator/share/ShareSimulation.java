@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share;
 
+import io.millrace.broker.coordinator.format.StoredCursor;
 import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.format.StoredShareRecord;
@@ -18,20 +19,25 @@ import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
 /**
  * A share group under failovers, checkpoints and network faults, with consumers that fail, stall and die. The checks use
  * only what the consumers and the dead-letter topic see.
+ *
+ * <p>A reset moves a partition forward or back to an unused range of offsets, so each offset has only one history.
  */
 final class ShareSimulation {
     private static final String GROUP = "g";
     private static final long TOPIC = 5;
     private static final int LEASE_MILLIS = 400;
     private static final int RETRIES = 2;
+    private static final int RANGE = 1_000;
 
     enum Bug {
         NONE,
@@ -39,6 +45,7 @@ final class ShareSimulation {
         WRITES_DEAD_LETTERS_BEFORE_COMMIT,
         FORGETS_EFFECTS_IN_FAILOVER,
         DOES_NOT_STORE_LEASES,
+        DOES_NOT_STORE_RESETS,
         DOES_NOT_STORE_ACKNOWLEDGEMENTS,
         DOES_NOT_STORE_WRITE_NUMBERS,
         OMITS_MESSAGES_FROM_CHECKPOINTS,
@@ -61,6 +68,8 @@ final class ShareSimulation {
         boolean processed;
         boolean acknowledged;
         boolean deadLettered;
+        boolean failed;
+        boolean skipped;
         /** Since when it must not be leased, because it is finished or its successor was delivered. */
         long closedAtMillis = Long.MAX_VALUE;
 
@@ -78,10 +87,12 @@ final class ShareSimulation {
     final SimulatedCoordinator<ShareCommand, ShareRecord, ShareReply> coordinator;
     int acknowledged;
     int deadLetters;
+    int resets;
 
     private final Bug bug;
     private final boolean ordered;
-    private final List<List<History>> partitions = List.of(new ArrayList<>(), new ArrayList<>());
+    private final Map<MessageLocation, List<History>> ranges = new LinkedHashMap<>();
+    private final long[] starts = new long[2];
     private final Map<Long, Short> epochsByProducer = new HashMap<>();
 
     ShareSimulation(long seed, Bug bug) {
@@ -104,39 +115,54 @@ final class ShareSimulation {
                         record -> bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS
                                 && record.value().hasMessages()),
                 this::perform,
-                record -> {});
+                record -> record.value().getReset().getCursorsList().forEach(this::onReset));
     }
 
     private boolean isOmitted(StoredShareRecord record) {
         Status status = record.getTransition().getDelivery().getStatus();
         return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
                 || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
+                || (bug == Bug.DOES_NOT_STORE_RESETS && record.hasReset())
                 || (bug == Bug.DOES_NOT_STORE_WRITE_NUMBERS && record.hasGroup());
     }
 
-    void run() {
+    /** With resets, the consumers send no heartbeats, so the group is empty whenever it has no leases. */
+    void run(boolean withResets) {
         StoredShareGroup.Builder group = StoredShareGroup.newBuilder()
                 .putOverrides("ordering", ordered ? "key" : "none")
                 .putOverrides("lease.ms", String.valueOf(LEASE_MILLIS))
                 .putOverrides("max.retries", String.valueOf(RETRIES))
                 .putOverrides("retry.backoff.ms", "20");
+        List<StoredShareRecord.Builder> initial =
+                new ArrayList<>(List.of(StoredShareRecord.newBuilder().setGroup(group)));
+        if (withResets) {
+            for (int i = 0; i < starts.length; i++) {
+                initial.add(StoredShareRecord.newBuilder()
+                        .setCursor(StoredCursor.newBuilder().setTopicId(TOPIC).setPartition(i)));
+            }
+            network.faultEvery(150, this::reset);
+        }
         coordinator.start(
-                List.of(new ShareRecord(
-                        GROUP, StoredShareRecord.newBuilder().setGroup(group).build())),
-                800);
+                initial.stream().map(it -> new ShareRecord(GROUP, it.build())).toList(), 800);
         network.faultEvery(40, this::produce);
         for (String member : List.of("a", "b", "c")) {
-            var topics = List.of(new ShareCommand.SubscribedTopic("t", TOPIC, partitions.size()));
-            network.every(
-                    500,
-                    () -> coordinator.handle(new ShareCommand.Heartbeat(GROUP, member, "", topics, ""), reply -> {}));
+            var topics = List.of(new ShareCommand.SubscribedTopic("t", TOPIC, starts.length));
+            if (!withResets) {
+                network.every(
+                        500,
+                        () -> coordinator.handle(
+                                new ShareCommand.Heartbeat(GROUP, member, "", topics, ""), reply -> {}));
+            }
             acquire(member);
         }
         network.runFor(8_000);
         network.heal();
         network.runFor(20_000);
-        partitions.forEach(
-                log -> log.forEach(message -> check(message.processed || message.deadLettered, message, "was lost")));
+        ranges.values()
+                .forEach(log -> log.forEach(message -> check(
+                        message.processed || message.deadLettered || (message.skipped && !message.failed),
+                        message,
+                        "was lost")));
         var described = (ShareReply.Described) coordinator.inspect(new ShareCommand.Describe(GROUP));
         if (described.partitions().stream().anyMatch(partition -> partition.tracked() > 0)) {
             throw new Violation("the group is stuck: " + described.partitions());
@@ -145,9 +171,29 @@ final class ShareSimulation {
 
     private void produce() {
         int key = 1 + network.random.nextInt(8);
-        List<History> log = partitions.get(key % 2);
+        List<History> log = logOf(new PartitionKey(TOPIC, key % 2), starts[key % 2]);
         log.add(new History(
-                new MessageLocation(new PartitionKey(TOPIC, key % 2), log.size()), key, network.chance(0.15)));
+                new MessageLocation(new PartitionKey(TOPIC, key % 2), starts[key % 2] + log.size()),
+                key,
+                network.chance(0.15)));
+    }
+
+    private void reset() {
+        long offset = (long) RANGE * network.random.nextInt(Integer.MAX_VALUE);
+        var start = new ShareCommand.StartOffsets(
+                new ShareCommand.SubscribedTopic("t", TOPIC, starts.length),
+                Map.of(network.random.nextInt(starts.length), offset));
+        coordinator.handle(
+                new ShareCommand.Reset(GROUP, List.of(start), List.of(), Optional.empty(), false), reply -> {});
+    }
+
+    private void onReset(StoredCursor cursor) {
+        for (History message : logOf(new PartitionKey(TOPIC, cursor.getPartition()), starts[cursor.getPartition()])) {
+            message.skipped = true;
+            close(message);
+        }
+        starts[cursor.getPartition()] = cursor.getPosition();
+        resets++;
     }
 
     private void acquire(String member) {
@@ -179,8 +225,9 @@ final class ShareSimulation {
             message.latestCount = count;
             message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
         }
-        for (History earlier : logOf(lease.location().partition())
-                .subList(0, (int) lease.location().offset())) {
+        for (History earlier : logOf(
+                        lease.location().partition(), lease.location().offset())
+                .subList(0, (int) (lease.location().offset() % RANGE))) {
             if (ordered && earlier.key == message.key) {
                 check(earlier.processed || earlier.deadLettered, message, "overtook an earlier message of its key");
                 close(earlier);
@@ -226,14 +273,15 @@ final class ShareSimulation {
                     },
                     done);
         } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
+            write.messages().forEach(it -> historyOf(it.location()).failed = true);
             network.<ShareCommand>callUntilDone(respond -> respond.accept(attempt(write)), done);
         }
     }
 
     private ShareCommand.Scanned read(ShareEffect.Scan scan) {
         long from = Math.max(0, scan.offset());
-        var found = logOf(scan.partition()).stream()
-                .skip(from)
+        var found = logOf(scan.partition(), from).stream()
+                .skip(from % RANGE)
                 .limit(scan.offset() < 0 ? 0 : scan.recordsMax())
                 .map(it -> new ShareCommand.ScannedMessage(it.location, bug == Bug.IGNORES_KEYS ? 0 : it.key, 0, 10))
                 .toList();
@@ -295,12 +343,12 @@ final class ShareSimulation {
         message.closedAtMillis = Math.min(message.closedAtMillis, network.nowMillis());
     }
 
-    private List<History> logOf(PartitionKey partition) {
-        return partitions.get(partition.partition());
+    private List<History> logOf(PartitionKey partition, long offset) {
+        return ranges.computeIfAbsent(new MessageLocation(partition, offset / RANGE), range -> new ArrayList<>());
     }
 
     private History historyOf(MessageLocation location) {
-        return logOf(location.partition()).get((int) location.offset());
+        return logOf(location.partition(), location.offset()).get((int) (location.offset() % RANGE));
     }
 
     private static void check(boolean condition, History message, String problem) {

@@ -1,6 +1,7 @@
 package io.millrace.broker.coordinator.share;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
@@ -18,7 +19,7 @@ class ShareSimulationTest {
         for (int seed = FROM; seed < FROM + SEEDS; seed++) {
             ShareSimulation simulation = new ShareSimulation(seed, ShareSimulation.Bug.NONE);
             try {
-                simulation.run();
+                simulation.run(/* withResets= */ false);
             } catch (RuntimeException e) {
                 simulation.network.lastEvents().forEach(System.out::println);
                 throw new AssertionError("replay with -Dsim.shares.from=" + seed + " -Dsim.shares.seeds=1", e);
@@ -30,10 +31,24 @@ class ShareSimulationTest {
         }
     }
 
+    @Test
+    void resetsLoseNeitherLaterMessagesNorDeadLetters() {
+        int resets = 0;
+        for (int seed = FROM; seed < FROM + SEEDS; seed++) {
+            ShareSimulation simulation = new ShareSimulation(seed, ShareSimulation.Bug.NONE);
+            assertThatCode(() -> simulation.run(/* withResets= */ true))
+                    .as("seed %d", seed)
+                    .doesNotThrowAnyException();
+            resets += simulation.resets;
+        }
+        assertThat(resets).isGreaterThan(SEEDS);
+    }
+
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void aPlantedBugIsCaught(ShareSimulation.Bug bug) {
-        assertThatThrownBy(() -> IntStream.range(0, 500).forEach(seed -> new ShareSimulation(seed, bug).run()))
+        assertThatThrownBy(() -> IntStream.range(0, 500).forEach(seed -> new ShareSimulation(seed, bug)
+                        .run(bug == ShareSimulation.Bug.DOES_NOT_STORE_RESETS)))
                 .isInstanceOf(ShareSimulation.Violation.class);
     }
 }

@@ -65,10 +65,8 @@ import io.millrace.protocol.v1.PartitionReplicas;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
-import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.SkipStalledWriteRequest;
 import io.millrace.protocol.v1.Topic;
-import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.protocol.v1.TopicReplication;
 import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.protocol.v1.TraceServiceGrpc;
@@ -84,10 +82,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
-import java.util.OptionalLong;
 import java.util.SortedMap;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 
@@ -471,53 +466,18 @@ public final class DefaultAdmin implements Admin {
     @Override
     public List<OffsetReset> resetOffsets(
             String group, List<String> topics, OffsetReset.Target target, boolean dryRun) {
-        List<TopicPartitions> selected = topics.stream()
-                .map(topic -> TopicPartitions.newBuilder().setTopic(topic).build())
-                .toList();
-        return reset(group, selected, target, dryRun);
+        return resets().ofTopics(group, topics, target, dryRun);
     }
 
     @Override
     public List<OffsetReset> resetPartitionOffsets(
             String group, Collection<TopicPartition> partitions, OffsetReset.Target target, boolean dryRun) {
-        if (partitions.isEmpty()) {
-            // An empty selection would reset every partition of the group.
-            throw new IllegalArgumentException("partitions must not be empty");
-        }
-        Map<String, TopicPartitions.Builder> byTopic = new TreeMap<>();
-        for (TopicPartition partition : new TreeSet<>(partitions)) {
-            byTopic.computeIfAbsent(partition.topic(), topic -> TopicPartitions.newBuilder()
-                            .setTopic(topic))
-                    .addPartitions(partition.partition());
-        }
-        List<TopicPartitions> selected =
-                byTopic.values().stream().map(TopicPartitions.Builder::build).toList();
-        return reset(group, selected, target, dryRun);
+        return resets().ofPartitions(group, partitions, target, dryRun);
     }
 
-    private List<OffsetReset> reset(
-            String group, List<TopicPartitions> selected, OffsetReset.Target target, boolean dryRun) {
-        ResetOffsetsRequest.Builder request = ResetOffsetsRequest.newBuilder()
-                .setGroup(group)
-                .addAllPartitions(selected)
-                .setDryRun(dryRun);
-        if (target instanceof OffsetReset.Target.Offset offset) {
-            request.setOffset(offset.offset());
-        } else if (target instanceof OffsetReset.Target.Time time) {
-            request.setTimestampMillis(time.time().toEpochMilli());
-        } else if (target == OffsetReset.Target.End.LATEST) {
-            request.setLatest(true);
-        } else {
-            request.setEarliest(true);
-        }
-        return Futures.await(sendChange(GroupServiceGrpc.getResetOffsetsMethod(), request.build()))
-                .getOffsetsList()
-                .stream()
-                .map(reset -> new OffsetReset(
-                        new TopicPartition(reset.getTopic(), reset.getPartition()),
-                        reset.hasBefore() ? OptionalLong.of(reset.getBefore()) : OptionalLong.empty(),
-                        reset.getAfter()))
-                .toList();
+    private OffsetResetCaller resets() {
+        return new OffsetResetCaller(
+                request -> Futures.await(sendChange(GroupServiceGrpc.getResetOffsetsMethod(), request)));
     }
 
     /** Half of the timeout, so that the response arrives in time even if leaders are still missing. */

@@ -1,6 +1,8 @@
 package io.millrace.client.internal.queue;
 
 import io.grpc.MethodDescriptor;
+import io.millrace.client.admin.OffsetReset;
+import io.millrace.client.internal.admin.OffsetResetCaller;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
@@ -8,6 +10,7 @@ import io.millrace.client.queue.DeadLetter;
 import io.millrace.client.queue.QueueAdmin;
 import io.millrace.client.queue.ShareGroupDescription;
 import io.millrace.client.queue.ShareGroupListing;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.DeleteShareGroupRequest;
 import io.millrace.protocol.v1.DescribeShareGroupRequest;
@@ -17,6 +20,7 @@ import io.millrace.protocol.v1.ListDeadLettersResponse;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,6 +106,32 @@ public final class DefaultQueueAdmin implements QueueAdmin {
     public void purgeDeadLetters(String group, String topic) {
         var request = PurgeDeadLettersRequest.newBuilder().setGroup(group).setTopic(topic);
         change(QueueServiceGrpc.getPurgeDeadLettersMethod(), request.build());
+    }
+
+    @Override
+    public void redriveDeadLetter(String group, String topic, int partition, long offset) {
+        var request = RedriveDeadLetterRequest.newBuilder()
+                .setGroup(group)
+                .setTopic(topic)
+                .setPartition(partition)
+                .setOffset(offset);
+        change(QueueServiceGrpc.getRedriveDeadLetterMethod(), request.build());
+    }
+
+    @Override
+    public List<OffsetReset> resetOffsets(
+            String group, List<String> topics, OffsetReset.Target target, boolean dryRun) {
+        return resets().ofTopics(group, topics, target, dryRun);
+    }
+
+    @Override
+    public List<OffsetReset> resetPartitionOffsets(
+            String group, Collection<TopicPartition> partitions, OffsetReset.Target target, boolean dryRun) {
+        return resets().ofPartitions(group, partitions, target, dryRun);
+    }
+
+    private OffsetResetCaller resets() {
+        return new OffsetResetCaller(request -> change(QueueServiceGrpc.getResetShareGroupMethod(), request));
     }
 
     private <ReqT, RespT> RespT read(MethodDescriptor<ReqT, RespT> method, ReqT request) {

@@ -37,11 +37,7 @@ final class MessageInspector {
                 state.settings.readCommitted(),
                 !state.settings.deadLetters(),
                 cursor.getDeadLettered(),
-                new ShareReply.RedriveProgress(
-                        redrive.getDeadLetterTopicId(),
-                        redrive.getPosition(),
-                        redrive.getEndOffset(),
-                        redrive.getResolvedOffset()),
+                ShareReply.RedriveProgress.of(redrive),
                 state.messages.values().stream()
                         .filter(message -> message.stored.getOffset() == offset
                                 && message.partition().equals(partition))

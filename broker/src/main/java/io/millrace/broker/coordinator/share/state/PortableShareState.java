@@ -28,7 +28,8 @@ public record PortableShareState(Map<String, String> settings, List<Cursor> curs
             long position,
             long deadLettered,
             long redriveEnd,
-            long resolvedEnd) {
+            long resolvedEnd,
+            List<Long> redrivenOffsets) {
         private static Cursor of(StoredCursor stored) {
             return new Cursor(
                     ShareGroupState.keyOf(stored),
@@ -36,7 +37,8 @@ public record PortableShareState(Map<String, String> settings, List<Cursor> curs
                     stored.getPosition(),
                     stored.getDeadLettered(),
                     stored.getEndOffset(),
-                    stored.getResolvedOffset());
+                    stored.getResolvedOffset(),
+                    stored.getRedrivenOffsetsList());
         }
 
         private StoredCursor.Builder toStored() {
@@ -47,7 +49,8 @@ public record PortableShareState(Map<String, String> settings, List<Cursor> curs
                     .setPosition(position)
                     .setDeadLettered(deadLettered)
                     .setEndOffset(redriveEnd)
-                    .setResolvedOffset(resolvedEnd);
+                    .setResolvedOffset(resolvedEnd)
+                    .addAllRedrivenOffsets(redrivenOffsets);
         }
     }
 

@@ -4,6 +4,7 @@ import io.millrace.broker.coordinator.format.StoredCursor;
 import io.millrace.broker.coordinator.format.StoredDelivery.Status;
 import io.millrace.broker.coordinator.format.StoredShareMessage;
 import io.millrace.broker.coordinator.format.StoredShareMessages;
+import io.millrace.broker.coordinator.format.StoredShareReset;
 import io.millrace.broker.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
@@ -15,12 +16,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 
 /**
  * The cursors of one group. It scans a partition while consumers ask for its topic and it has few deliverable messages,
- * which takes it past the messages of blocked keys. Each cursor has at most one scan in flight.
+ * which takes it past the messages of blocked keys. Each cursor has at most one current scan.
  */
 final class ScanPlanner {
     static final int REDRIVE_PARTITION = -1;
@@ -33,10 +35,16 @@ final class ScanPlanner {
     private static final long SHORT_POLL_MILLIS = 200;
     static final int SCANS_MAX = 10_000;
 
+    private static final ApiError NEVER_CONSUMED =
+            new ApiError.InvalidRequest("topic", "has never been consumed by the group");
+
     private final ShareGroupState state;
     private final ShareContext context;
     private final Map<Long, ShareEffect.Scan> inFlight = new HashMap<>();
-    private final Set<PartitionKey> scanning = new HashSet<>();
+
+    /** The id of each cursor's current scan. Other scans in flight are from before a reset, and are ignored. */
+    private final Map<PartitionKey, Long> scanning = new HashMap<>();
+
     private final Map<Long, Long> demandUntilMillis = new HashMap<>();
     private final Map<PartitionKey, Long> logStarts = new HashMap<>();
 
@@ -48,14 +56,7 @@ final class ScanPlanner {
     /** Adds the missing cursors of a topic. Partitions that are added to a known topic are read from their start. */
     Optional<ApiError> subscribe(ShareCommand.SubscribedTopic topic) {
         int known = cursorsOf(topic.id()).size();
-        if (topic.partitions() > known
-                && state.cursors.size() + topic.partitions() - known > context.limits.partitionsMax()) {
-            return Optional.of(new ApiError.InvalidRequest(
-                    "topics",
-                    "with topic '" + topic.name() + "', the group would have more than "
-                            + context.limits.partitionsMax() + " partitions; use several groups"));
-        }
-        Optional<ApiError> full = context.partitions.check(state.owner(), (long) topic.partitions() - known);
+        Optional<ApiError> full = checkNewCursors(topic, topic.partitions() - known);
         if (full.isPresent()) {
             return full;
         }
@@ -67,6 +68,58 @@ final class ScanPlanner {
                     .setPosition(known == 0 ? start : ShareEffect.EARLIEST));
         }
         return Optional.empty();
+    }
+
+    private Optional<ApiError> checkNewCursors(ShareCommand.SubscribedTopic topic, int count) {
+        if (count > 0 && state.cursors.size() + count > context.limits.partitionsMax()) {
+            return Optional.of(new ApiError.InvalidRequest(
+                    "topics",
+                    "with topic '" + topic.name() + "', the group would have more than "
+                            + context.limits.partitionsMax() + " partitions; use several groups"));
+        }
+        return context.partitions.check(state.owner(), count);
+    }
+
+    ShareReply reset(ShareCommand.Reset command, LongPredicate isDeleted) {
+        StoredShareReset.Builder reset = StoredShareReset.newBuilder();
+        int added = 0;
+        for (ShareCommand.StartOffsets start : command.starts()) {
+            ShareCommand.SubscribedTopic topic = start.topic();
+            added += Math.max(0, topic.partitions() - cursorsOf(topic.id()).size());
+            Optional<ApiError> error = isDeleted.test(topic.id())
+                    ? Optional.of(new ApiError.UnknownTopic(topic.name()))
+                    : checkNewCursors(topic, added);
+            if (error.isPresent()) {
+                return new ShareReply.Rejected(error.get());
+            }
+            addCursors(start, reset);
+        }
+        Set<Long> removed = new TreeSet<>(command.removedTopicIds());
+        removed.removeIf(id -> cursorsOf(id).isEmpty());
+        state.write(ShareGroupState.newRecord().setReset(reset.addAllRemovedTopicIds(removed)));
+        reset.getCursorsList().forEach(cursor -> scanning.remove(ShareGroupState.keyOf(cursor)));
+        scanning.keySet().retainAll(state.cursors.keySet());
+        demandUntilMillis.clear();
+        logStarts.clear();
+        return new ShareReply.WasReset(removed);
+    }
+
+    /** Adds the topic's missing cursors too, because {@link #subscribe} expects them to have no gaps. */
+    private void addCursors(ShareCommand.StartOffsets start, StoredShareReset.Builder reset) {
+        long topicId = start.topic().id();
+        long unnamed = cursorsOf(topicId).isEmpty() ? ShareEffect.UNDECIDED : ShareEffect.EARLIEST;
+        for (int partition = 0; partition < start.topic().partitions(); partition++) {
+            StoredCursor known = state.cursors.get(new PartitionKey(topicId, partition));
+            StoredCursor.Builder cursor = known != null
+                    ? known.toBuilder()
+                    : StoredCursor.newBuilder().setTopicId(topicId).setPartition(partition);
+            Long offset = start.offsets().get(partition);
+            if (offset != null) {
+                reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset));
+            } else if (known == null) {
+                reset.addCursors(cursor.setPosition(unnamed));
+            }
+        }
     }
 
     private Collection<StoredCursor> cursorsOf(long topicId) {
@@ -109,15 +162,9 @@ final class ScanPlanner {
 
     Optional<ApiError> resolveDeadLetters(ShareCommand.ResolveDeadLetters command) {
         if (cursorsOf(command.topicId()).isEmpty()) {
-            return Optional.of(new ApiError.InvalidRequest("topic", "has never been consumed by the group"));
+            return Optional.of(NEVER_CONSUMED);
         }
-        StoredCursor known = state.cursors.get(new PartitionKey(command.topicId(), REDRIVE_PARTITION));
-        StoredCursor.Builder cursor = known != null && known.getDeadLetterTopicId() >= command.deadLetterTopicId()
-                ? known.toBuilder()
-                : StoredCursor.newBuilder()
-                        .setTopicId(command.topicId())
-                        .setPartition(REDRIVE_PARTITION)
-                        .setDeadLetterTopicId(command.deadLetterTopicId());
+        StoredCursor.Builder cursor = redriveCursor(command.topicId(), command.deadLetterTopicId());
         if (cursor.getDeadLetterTopicId() == command.deadLetterTopicId()
                 && command.endOffset() > cursor.getResolvedOffset()) {
             if (command.redrive() && cursor.getPosition() >= cursor.getEndOffset()) {
@@ -129,8 +176,55 @@ final class ScanPlanner {
             cursor.setResolvedOffset(command.endOffset())
                     .setEndOffset(command.redrive() ? command.endOffset() : cursor.getEndOffset());
         }
-        state.write(cursor); // also without a change, so that a deposed coordinator cannot confirm it
+        state.write(pruned(cursor)); // also without a change, so that a deposed coordinator cannot confirm it
         return Optional.empty();
+    }
+
+    /** Returns the cursor for this dead-letter topic, or for a newer one that has replaced it. */
+    private StoredCursor.Builder redriveCursor(long topicId, long deadLetterTopicId) {
+        StoredCursor known = state.cursors.get(new PartitionKey(topicId, REDRIVE_PARTITION));
+        return known != null && known.getDeadLetterTopicId() >= deadLetterTopicId
+                ? known.toBuilder()
+                : StoredCursor.newBuilder()
+                        .setTopicId(topicId)
+                        .setPartition(REDRIVE_PARTITION)
+                        .setDeadLetterTopicId(deadLetterTopicId);
+    }
+
+    Optional<ApiError> redriveOne(ShareCommand.ScannedMessage letter, LongPredicate isDeleted) {
+        MessageLocation at = letter.location();
+        long offset = at.deadLetterOffset();
+        StoredCursor.Builder cursor = redriveCursor(at.partition().topicId(), at.deadLetterTopicId());
+        int remembered = state.cursors.values().stream()
+                .mapToInt(StoredCursor::getRedrivenOffsetsCount)
+                .sum();
+        if (cursorsOf(cursor.getTopicId()).isEmpty()) {
+            return Optional.of(NEVER_CONSUMED);
+        } else if (isDeleted.test(at.deadLetterTopicId()) || cursor.getDeadLetterTopicId() != at.deadLetterTopicId()) {
+            return Optional.of(new ApiError.InvalidRequest("topic", "its dead-letter topic was deleted"));
+        } else if (offset < cursor.getResolvedOffset()
+                || cursor.getRedrivenOffsetsList().contains(offset)) {
+            return Optional.of(
+                    new ApiError.InvalidRequest("offset", "dead letter " + offset + " was already redriven or purged"));
+        } else if (remembered >= ShareLimits.SINGLE_REDRIVES_MAX) {
+            return Optional.of(new ApiError.PolicyViolation("the group has redriven " + remembered
+                    + " dead letters individually, which is the limit; redrive or purge all remaining ones"));
+        } else if (capacity() < 1) {
+            return Optional.of(new ApiError.PolicyViolation("the group has " + state.messages.size()
+                    + " unfinished messages, which is its limit; let it consume some, and retry"));
+        }
+        track(List.of(letter), offset + 1);
+        state.write(cursor.addRedrivenOffsets(offset));
+        return Optional.empty();
+    }
+
+    /** Forgets the individually redriven offsets that no scan will reach. */
+    private static StoredCursor.Builder pruned(StoredCursor.Builder cursor) {
+        List<Long> ahead = cursor.getRedrivenOffsetsList().stream()
+                .filter(offset -> offset >= cursor.getResolvedOffset()
+                        || (offset >= cursor.getPosition() && offset < cursor.getEndOffset()))
+                .toList();
+        return cursor.clearRedrivenOffsets().addAllRedrivenOffsets(ahead);
     }
 
     /** Returns how many more messages the group may track. */
@@ -152,7 +246,7 @@ final class ScanPlanner {
         boolean hasCapacity = capacity() * 2 >= context.limits.groupTrackedMin()
                 && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
         state.cursors.forEach((key, cursor) -> {
-            if (!scanning.contains(key)
+            if (!scanning.containsKey(key)
                     && cursor.getPosition() != ShareEffect.UNDECIDED
                     && inFlight.size() < inFlightMax
                     && context.scansInFlight < SCANS_MAX
@@ -172,7 +266,7 @@ final class ScanPlanner {
                         isRedrive || state.settings.readCommitted(),
                         Math.max(0, context.nowMillis - state.settings.startAgeMillis()));
                 inFlight.put(scan.id(), scan);
-                scanning.add(key);
+                scanning.put(key, scan.id());
                 context.effects.add(scan);
             }
         });
@@ -208,7 +302,7 @@ final class ScanPlanner {
     }
 
     void cancel(long effectId) {
-        Optional.ofNullable(inFlight.remove(effectId)).ifPresent(scan -> scanning.remove(cursorKeyOf(scan)));
+        Optional.ofNullable(inFlight.remove(effectId)).ifPresent(scan -> scanning.remove(cursorKeyOf(scan), effectId));
     }
 
     void onScanned(ShareCommand.Scanned result) {
@@ -218,19 +312,23 @@ final class ScanPlanner {
         }
         boolean isRedrive = scan.redrivenTopicId() != 0;
         PartitionKey key = cursorKeyOf(scan);
-        scanning.remove(key);
+        boolean isCurrent = scanning.remove(key, scan.id());
         StoredCursor cursor = state.cursors.get(key);
-        if (cursor == null
+        if (!isCurrent
+                || cursor == null
                 || !sourceOf(cursor).equals(scan.partition())
                 || (!isRedrive && scan.readCommitted() != state.settings.readCommitted())
                 || (!isRedrive && !scan.filter().equals(state.settings.filter()))) {
             return;
         }
+        Set<Long> redriven = new HashSet<>(cursor.getRedrivenOffsetsList());
         long next = track(
-                result.messages(),
+                result.messages().stream()
+                        .filter(it -> !redriven.contains(it.location().deadLetterOffset()))
+                        .toList(),
                 isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
         if (next > cursor.getPosition()) {
-            state.write(cursor.toBuilder().setPosition(next));
+            state.write(pruned(cursor.toBuilder().setPosition(next)));
         }
         if (!isRedrive && scan.offset() >= 0 && result.logStartOffset() > scan.offset()) {
             state.countFinished(key, Outcome.LOST, Math.min(next, result.logStartOffset()) - scan.offset());
@@ -265,6 +363,7 @@ final class ScanPlanner {
         }
         if (added.getMessagesCount() > 0) {
             state.write(ShareGroupState.newRecord().setMessages(added));
+            state.count(Outcome.REDRIVEN, found.get(0).location().redriven() ? added.getMessagesCount() : 0);
         }
         return next;
     }

@@ -152,6 +152,20 @@ public sealed interface ShareCommand {
         }
     }
 
+    /** @param offsets by partition; a negative one leaves the choice to {@code auto.offset.reset} */
+    record StartOffsets(SubscribedTopic topic, Map<Integer, Long> offsets) {}
+
+    /**
+     * Sets and deletes start offsets of a group that has neither members nor leases, atomically.
+     *
+     * @param removedTopicIds the topics that the group forgets, as if it had never read them
+     * @param nonce as in {@link Heartbeat}, or empty if the group must exist
+     * @param kafka whether a new group gets Kafka's defaults
+     */
+    record Reset(
+            String group, List<StartOffsets> starts, List<Long> removedTopicIds, Optional<String> nonce, boolean kafka)
+            implements ShareCommand {}
+
     /** Lists all groups of the coordinator. The group name is ignored. */
     record ListGroups(String group) implements ShareCommand {}
 
@@ -164,6 +178,9 @@ public sealed interface ShareCommand {
     /** Redrives or purges the group's dead letters of a topic, up to an offset in the dead-letter topic. */
     record ResolveDeadLetters(String group, long topicId, long deadLetterTopicId, long endOffset, boolean redrive)
             implements ShareCommand {}
+
+    /** Redrives one dead letter, which the sender has read, unless it was already redriven or purged. */
+    record RedriveOne(String group, ScannedMessage letter) implements ShareCommand {}
 
     /**
      * A message that a scan has found.

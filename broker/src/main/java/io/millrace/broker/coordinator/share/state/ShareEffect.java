@@ -112,6 +112,7 @@ public sealed interface ShareEffect extends Effect {
         RETRIED,
         DEAD_LETTERED,
         DISCARDED,
+        REDRIVEN,
         LOST,
         FILTER_FAILED
     }

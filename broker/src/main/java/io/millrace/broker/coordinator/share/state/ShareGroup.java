@@ -90,6 +90,8 @@ final class ShareGroup {
             return PortableShareState.export(state, export.afterSequence());
         } else if (command instanceof ShareCommand.Import imported) {
             return imported.state().addTo(state, context.limits);
+        } else if (command instanceof ShareCommand.Reset reset) {
+            return reset(reset, isDeleted);
         } else if (command instanceof ShareCommand.Alter alter) {
             adoptIfWithoutConsumer();
             alter(alter);
@@ -115,6 +117,9 @@ final class ShareGroup {
         } else if (command instanceof ShareCommand.ResolveDeadLetters resolve) {
             adoptIfWithoutConsumer();
             error = isDeleted.test(resolve.deadLetterTopicId()) ? error : scans.resolveDeadLetters(resolve);
+        } else if (command instanceof ShareCommand.RedriveOne redrive) {
+            adoptIfWithoutConsumer();
+            error = scans.redriveOne(redrive.letter(), isDeleted);
         } else {
             throw new IllegalStateException("unexpected command: " + command);
         }
@@ -187,6 +192,17 @@ final class ShareGroup {
         if (state.settings.breakerPercent() == 0) {
             breaker.close();
         }
+    }
+
+    private ShareReply reset(ShareCommand.Reset reset, LongPredicate isDeleted) {
+        if (consumerCount() > 0) {
+            return new ShareReply.Rejected(new ApiError.GroupNotEmpty(state.name, consumerCount()));
+        } else if (state.header.getSettingsOnly() && reset.nonce().isEmpty()) {
+            return new ShareReply.Rejected(new ApiError.UnknownGroup(state.name));
+        }
+        ShareReply reply = scans.reset(reset, isDeleted);
+        adoptIfWithoutConsumer();
+        return reply;
     }
 
     void removeDeletedTopics(LongPredicate isDeleted) {
@@ -287,10 +303,10 @@ final class ShareGroup {
         Map<PartitionKey, List<TrackedMessage>> tracked =
                 state.messages.values().stream().collect(Collectors.groupingBy(TrackedMessage::partition));
         List<ShareReply.PartitionProgress> partitions = new ArrayList<>();
-        Map<Long, Long> resolved = new TreeMap<>();
+        Map<Long, ShareReply.RedriveProgress> resolved = new TreeMap<>();
         state.cursors.forEach((key, cursor) -> {
             if (cursor.getDeadLetterTopicId() != 0) {
-                resolved.put(cursor.getDeadLetterTopicId(), cursor.getResolvedOffset());
+                resolved.put(cursor.getDeadLetterTopicId(), ShareReply.RedriveProgress.of(cursor));
             } else if (cursor.getPosition() != ShareEffect.UNDECIDED) {
                 partitions.add(progress(cursor, tracked.getOrDefault(key, List.of())));
             }

@@ -9,17 +9,20 @@ import io.millrace.broker.coordinator.format.StoredShareGroup;
 import io.millrace.broker.coordinator.format.StoredShareMessage;
 import io.millrace.broker.coordinator.format.StoredShareMessages;
 import io.millrace.broker.coordinator.format.StoredShareRecord;
+import io.millrace.broker.coordinator.format.StoredShareReset;
 import io.millrace.broker.coordinator.format.StoredTransition;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.security.RunAs;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -83,6 +86,7 @@ final class ShareGroupState {
                 messages.values().removeIf(message -> message.stored.getTopicId() == id);
                 index = null;
             }
+            case RESET -> applyReset(record.getReset());
             case DAMAGED -> damaged = true;
             default -> throw new IllegalStateException("unexpected record: " + record.getTypeCase());
         }
@@ -122,6 +126,24 @@ final class ShareGroupState {
                 message.delivery = delivery;
             }
         }
+    }
+
+    /** Failed messages and the write number stay, so that a write of dead letters is repeated exactly as it was. */
+    private void applyReset(StoredShareReset reset) {
+        Set<Long> removed = new HashSet<>(reset.getRemovedTopicIdsList());
+        Map<PartitionKey, StoredCursor> changed = new TreeMap<>();
+        reset.getCursorsList().forEach(cursor -> changed.put(keyOf(cursor), cursor));
+        cursors.keySet().removeIf(key -> removed.contains(key.topicId()));
+        cursors.putAll(changed);
+        if (messages.values()
+                .removeIf(message -> message.status() != Status.FAILED
+                        && message.status() != Status.WRITING
+                        && (removed.contains(message.stored.getTopicId()) || changed.containsKey(message.source())))) {
+            index = null;
+        }
+        // Delivery counts start again, so an old receipt would confirm the settlement of a new lease that has expired.
+        receipts.clear();
+        receiptOffsets = 0;
     }
 
     private void applyReceipt(StoredReceipt receipt) {

@@ -1,5 +1,6 @@
 package io.millrace.broker.coordinator.share.state;
 
+import io.millrace.broker.coordinator.format.StoredCursor;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
@@ -7,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 
 /** A share coordinator's reply to a {@link ShareCommand}. */
 public sealed interface ShareReply {
@@ -77,8 +79,7 @@ public sealed interface ShareReply {
     /**
      * @param settings all settings, including defaults
      * @param settingsOnly whether the group only holds the configs of a Kafka client
-     * @param resolvedOffsets by the id of a dead-letter topic, the offset below which the group's dead letters were
-     *     redriven or purged
+     * @param redrives by the id of a dead-letter topic
      */
     record Described(
             Map<String, String> settings,
@@ -87,7 +88,7 @@ public sealed interface ShareReply {
             boolean paused,
             List<MemberSummary> members,
             List<PartitionProgress> partitions,
-            Map<Long, Long> resolvedOffsets,
+            Map<Long, RedriveProgress> redrives,
             int coordinator)
             implements ShareReply {}
 
@@ -120,8 +121,25 @@ public sealed interface ShareReply {
     /**
      * A group's offsets in a dead-letter topic. The dead letters below {@code resolvedOffset} were redriven or purged.
      * Those from {@code position} to {@code endOffset} still wait for their redrive.
+     *
+     * @param redrivenOffsets the dead letters that were redriven individually
      */
-    record RedriveProgress(long deadLetterTopicId, long position, long endOffset, long resolvedOffset) {}
+    record RedriveProgress(
+            long deadLetterTopicId, long position, long endOffset, long resolvedOffset, Set<Long> redrivenOffsets) {
+        public static final RedriveProgress NONE = of(StoredCursor.getDefaultInstance());
+
+        static RedriveProgress of(StoredCursor cursor) {
+            return new RedriveProgress(
+                    cursor.getDeadLetterTopicId(),
+                    cursor.getPosition(),
+                    cursor.getEndOffset(),
+                    cursor.getResolvedOffset(),
+                    new TreeSet<>(cursor.getRedrivenOffsetsList()));
+        }
+    }
+
+    /** @param removedTopicIds the topics to remove that the group knew */
+    record WasReset(Set<Long> removedTopicIds) implements ShareReply {}
 
     /**
      * What one group knows about a message.

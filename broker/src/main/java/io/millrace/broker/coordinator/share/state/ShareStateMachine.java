@@ -11,6 +11,7 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
@@ -121,6 +122,9 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         if (command instanceof ShareCommand.Import imported) {
             nonce = imported.nonce();
             header.putAllOverrides(new TreeMap<>(imported.state().settings()));
+        } else if (command instanceof ShareCommand.Reset reset) {
+            nonce = reset.nonce().orElse(null);
+            header.putAllOverrides(reset.kafka() ? ShareSettings.KAFKA : Map.of());
         }
         if (command instanceof ShareCommand.Alter alter && alter.kafka()) {
             nonce = alter.changes().isEmpty() ? null : nonce;

@@ -2,6 +2,8 @@ package io.millrace.broker.listener.kafka.share;
 
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsRequestData;
+import io.millrace.shaded.kafka.common.message.DeleteShareGroupOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData;
 import io.millrace.shaded.kafka.common.message.ShareAcknowledgeRequestData;
 import io.millrace.shaded.kafka.common.message.ShareFetchRequestData;
@@ -29,5 +31,10 @@ public final class ShareHandlers {
                 1,
                 DescribeShareGroupOffsetsRequestData.class,
                 groups::offsets);
+
+        ShareOffsetHandlers offsets = new ShareOffsetHandlers(apis);
+        handlers.add(ApiKeys.ALTER_SHARE_GROUP_OFFSETS, 0, 0, AlterShareGroupOffsetsRequestData.class, offsets::alter);
+        handlers.add(
+                ApiKeys.DELETE_SHARE_GROUP_OFFSETS, 0, 0, DeleteShareGroupOffsetsRequestData.class, offsets::delete);
     }
 }

@@ -57,7 +57,7 @@ class ShareStateMachineTest {
 
     @Test
     void restoredGroupRunsAsThePrincipalThatAltersIt() {
-        var cursor = new PortableShareState.Cursor(PARTITION, 0, 0, 0, 0, 0);
+        var cursor = new PortableShareState.Cursor(PARTITION, 0, 0, 0, 0, 0, List.of());
         send(new ShareCommand.Import("g", new PortableShareState(Map.of(), List.of(cursor), List.of()), "n"));
         caller = new Owner("User:eve", false);
 
@@ -368,6 +368,86 @@ class ShareStateMachineTest {
                 .extracting(ShareReply.GroupSummary::group)
                 .contains("g", "k1")
                 .doesNotContain("k0");
+    }
+
+    @Test
+    void resetWaitsForLeasesAndDiscardsCountsReceiptsAndScans() {
+        produce(0, 2);
+        join(Map.of("max.retries", "1"));
+        acquire("a", 2);
+        failOver();
+        assertThat(reset(1, Map.of(0, 0L))).isInstanceOf(ShareReply.Rejected.class);
+        settle("a", Action.ACKNOWLEDGE, 0);
+        settle("a", Action.RELEASE, 1);
+        assertThat(acquire("a", 1)).isEmpty();
+        produce(0, 1); // The waiting scan finds it after the reset.
+
+        reset(1, Map.of(0, 0L));
+        failOver();
+
+        assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isFalse();
+        assertThat(acquire("a", 9)).containsExactly(0L, 1L, 2L);
+        settle("a", Action.RELEASE, 1);
+        assertThat(deadLetters).isEmpty();
+    }
+
+    @Test
+    void resetKeepsAWriteOfDeadLettersAndDoesNotReuseItsNumber() {
+        stallFirstDeadLetter(1, ShareCommand.FailureScope.TARGET);
+        send(new ShareCommand.Leave("g", "a"));
+        send(new ShareCommand.Reset("g", List.of(), List.of(5L), Optional.empty(), true));
+        var intent = stalled.get(0).write();
+        stalled.clear();
+        failOver();
+        assertThat(stalled.get(0).write()).isEqualTo(intent);
+
+        reset(1, Map.of(0, 0L));
+        send(new ShareCommand.DeadLettersWritten("g", stalled.get(0).id(), Set.of()));
+        assertThat(acquire("a", 1)).containsExactly(0L);
+        settle("a", Action.REJECT, 0);
+        assertThat(stalled.get(1).write().number()).isGreaterThan(intent.number());
+    }
+
+    @Test
+    void partitionThatAKafkaResetOmitsStartsAtTheEnd() {
+        reset(2, Map.of(1, 0L));
+        produce(0, 3);
+        failOver();
+        join(Map.of());
+        assertThat(progress().startOffset()).isEqualTo(3);
+    }
+
+    @Test
+    void singleRedrivesAreBoundedAndARedriveOfAllSkipsThem() {
+        int limit = ShareLimits.SINGLE_REDRIVES_MAX;
+        produce(0, limit + 1);
+        join(Map.of());
+        for (int i = 0; i <= limit; i++) {
+            settle("a", Action.REJECT, acquire("a", 1).get(0));
+        }
+        for (long i = 1; i <= limit; i++) {
+            assertThat(List.of(redrive(i), redrive(i))).containsExactly(true, false);
+            assertThat(acquire("a", 9)).containsExactly(i);
+            settle("a", Action.ACKNOWLEDGE, i);
+        }
+        assertThat(redrive(0)).isFalse();
+        failOver();
+
+        send(new ShareCommand.ResolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, limit + 1, true));
+
+        assertThat(acquire("a", 9)).containsExactly(0L);
+        assertThat(List.of(redrive(0), redrive(1), redrive(limit + 1))).containsExactly(false, false, true);
+    }
+
+    private boolean redrive(long offset) {
+        var letter = new ShareCommand.ScannedMessage(
+                new MessageLocation(PARTITION, offset, DEAD_LETTER_TOPIC, offset), 0, now, 1);
+        return send(new ShareCommand.RedriveOne("g", letter)) instanceof ShareReply.Done;
+    }
+
+    private ShareReply reset(int partitions, Map<Integer, Long> offsets) {
+        var start = new ShareCommand.StartOffsets(new ShareCommand.SubscribedTopic("t", 5, partitions), offsets);
+        return send(new ShareCommand.Reset("g", List.of(start), List.of(), Optional.of("n"), true));
     }
 
     private void produce(long key, int count) {

@@ -16,11 +16,15 @@ import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
+import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsRequestData;
+import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsResponseData;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupHeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupHeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsResponseData.DeletableGroupResult;
+import io.millrace.shaded.kafka.common.message.DeleteShareGroupOffsetsRequestData;
+import io.millrace.shaded.kafka.common.message.DeleteShareGroupOffsetsResponseData;
 import io.millrace.shaded.kafka.common.message.DescribeGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeGroupsResponseData;
 import io.millrace.shaded.kafka.common.message.DescribeGroupsResponseData.DescribedGroup;
@@ -163,6 +167,52 @@ class KafkaGroupAuthorizationTest {
                             .results())
                     .extracting(DeletableGroupResult::errorCode)
                     .containsExactly(NONE, GROUP_DENIED);
+        }
+    }
+
+    @Test
+    void shareOffsetsNeedRightsOnTheGroupAndEachTopic(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.startSecure(directory, Map.of());
+                KafkaTestClient alice = new KafkaTestClient(broker.sslContext(Optional.of(broker.issueClient("alice")))
+                        .getSocketFactory()
+                        .createSocket("127.0.0.1", broker.clientPort()))) {
+            var alter = new AlterShareGroupOffsetsRequestData().setGroupId("granted");
+            var delete = new DeleteShareGroupOffsetsRequestData().setGroupId("granted");
+            for (String topic : NAMES) {
+                AdminServiceGrpc.newBlockingStub(broker.channel())
+                        .createTopic(CreateTopicRequest.newBuilder()
+                                .setName(topic)
+                                .setPartitions(1)
+                                .build());
+                alter.topics()
+                        .add(new AlterShareGroupOffsetsRequestData.AlterShareGroupOffsetsRequestTopic()
+                                .setTopicName(topic)
+                                .setPartitions(List.of(
+                                        new AlterShareGroupOffsetsRequestData
+                                                .AlterShareGroupOffsetsRequestPartition())));
+                delete.topics()
+                        .add(new DeleteShareGroupOffsetsRequestData.DeleteShareGroupOffsetsRequestTopic()
+                                .setTopicName(topic));
+            }
+            grant(broker, Operation.READ, Resource.Type.TOPIC);
+            assertThat(alice.call(alter, 0, AlterShareGroupOffsetsResponseData.class)
+                            .errorCode())
+                    .isEqualTo(GROUP_DENIED);
+
+            grant(broker, Operation.READ, Resource.Type.GROUP);
+            assertThat(alice.call(alter, 0, AlterShareGroupOffsetsResponseData.class)
+                            .responses())
+                    .extracting(topic -> topic.partitions().get(0).errorCode())
+                    .containsExactly(NONE, TOPIC_DENIED);
+            assertThat(alice.call(delete, 0, DeleteShareGroupOffsetsResponseData.class)
+                            .errorCode())
+                    .isEqualTo(GROUP_DENIED);
+
+            grant(broker, Operation.DELETE, Resource.Type.GROUP);
+            assertThat(alice.call(delete, 0, DeleteShareGroupOffsetsResponseData.class)
+                            .responses())
+                    .extracting(topic -> topic.errorCode())
+                    .containsExactly(TOPIC_DENIED, NONE);
         }
     }
 
