@@ -35,6 +35,7 @@ import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.compaction.CompactionCheck;
+import io.millrace.partition.replica.compaction.FrequentCheck;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,7 +73,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** Timer messages, which are also the keys of their timers. */
     private enum Tick implements Command {
-        APPLY_RETENTION
+        APPLY_RETENTION,
+        FREQUENT_CHECK
     }
 
     private final BrokerResources resources;
@@ -120,6 +122,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 core.replicas(),
                 SharedState::monotonicMillis);
         timers.startTimerWithFixedDelay(Tick.APPLY_RETENTION, settings.cleanupInterval());
+        timers.startTimerWithFixedDelay(Tick.FREQUENT_CHECK, FrequentCheck.INTERVAL);
         if (resources.dataDirectory().isRegistered()) {
             core.startReplicaManager();
         }
@@ -181,7 +184,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .onMessageEquals(Event.REJOIN, () -> shutDown(new Broker.Rejoin()))
                 .onMessage(MetadataChanged.class, this::onMetadataChanged)
                 .onMessage(RegistrationEnded.class, this::onRegistrationEnded)
-                .onMessageEquals(Tick.APPLY_RETENTION, this::onApplyRetention)
+                .onMessage(Tick.class, this::onApplyRetention)
                 .onMessage(DiskFull.class, full -> shutDown(new Broker.OutOfSpace(full.problem())))
                 .build();
     }
@@ -312,21 +315,21 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         return this;
     }
 
-    /** Notifies all local replicas. Each leader decides what to delete, and each replica what to compact. */
-    private Behavior<Command> onApplyRetention() {
+    /** Notifies the local replicas. Each leader decides what to delete, and each replica what to compact. */
+    private Behavior<Command> onApplyRetention(Tick tick) {
         if (!shared.metadata().caughtUp()) {
             return this; // Replicas may already run, with a cleanup policy or a retention limit that has since changed.
         }
         int brokerCount = shared.metadata().current().brokers().size();
         long nowMillis = shared.clocks().retentionMillis(brokerCount);
-        getContext()
-                .getSystem()
-                .eventStream()
-                .tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));
-        getContext()
-                .getSystem()
-                .eventStream()
-                .tell(new EventStream.Publish<>(new CompactionCheck(shared.compaction(), nowMillis)));
+        CompactionCheck check = new CompactionCheck(shared.compaction(), nowMillis);
+        var events = getContext().getSystem().eventStream();
+        if (tick == Tick.FREQUENT_CHECK) {
+            events.tell(new EventStream.Publish<>(new FrequentCheck(check)));
+        } else {
+            events.tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));
+            events.tell(new EventStream.Publish<>(check));
+        }
         return this;
     }
 

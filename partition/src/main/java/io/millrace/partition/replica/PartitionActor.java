@@ -6,6 +6,7 @@ import akka.actor.typed.ChildFailed;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.Terminated;
+import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
@@ -40,6 +41,7 @@ import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.compaction.CompactionCheck;
+import io.millrace.partition.replica.compaction.FrequentCheck;
 import io.millrace.partition.replica.compaction.ReplicaCompaction;
 import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.produce.WriteAdmission;
@@ -172,6 +174,23 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 eventQueue,
                 new RaftEventHandler.Listeners(producerState, writes, reads, retention, reassignment, leadership));
         retention.subscribe();
+        subscribeToFrequentChecks(spec);
+    }
+
+    private void subscribeToFrequentChecks(ReplicaSpec spec) {
+        if (spec.compaction().isPresent() || spec.segments().ageMillis() < FrequentCheck.SEGMENT_AGE_MAX.toMillis()) {
+            getContext()
+                    .getSystem()
+                    .eventStream()
+                    .tell(new EventStream.Subscribe<>(
+                            FrequentCheck.class, getContext().getSelf().narrow()));
+        }
+    }
+
+    private void onFrequentCheck(FrequentCheck frequent) {
+        retention.applyRetention(
+                new PartitionControl.ApplyRetention(frequent.check().nowMillis()));
+        compaction.onCheck(frequent.check());
     }
 
     private static ActorRef<RaftCommand> spawnRaftMember(
@@ -223,6 +242,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, withLatestSpec(retention::applyRetention))
                 .onMessage(CompactionCheck.class, withLatestSpec(compaction::onCheck))
+                .onMessage(FrequentCheck.class, withLatestSpec(this::onFrequentCheck))
                 .onMessage(ReplicaCompaction.Finished.class, handle(compaction::onFinished))
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
@@ -372,6 +392,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             return this; // A stopped replica reads the settings when it restarts.
         }
         state.setSpec(latest);
+        subscribeToFrequentChecks(latest);
         if (!latest.compaction().equals(previous.compaction())) {
             compaction.cancel();
         }

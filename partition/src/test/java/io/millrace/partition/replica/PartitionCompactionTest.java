@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import akka.actor.typed.eventstream.EventStream;
 import io.millrace.partition.raft.log.CompactedLogStore;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
@@ -25,6 +26,7 @@ import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.partition.replica.compaction.CleanedLog;
 import io.millrace.partition.replica.compaction.CompactionCheck;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.partition.replica.compaction.FrequentCheck;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.Compression;
 import java.io.IOException;
@@ -256,6 +258,20 @@ class PartitionCompactionTest {
             group.awaitLeader(leader.term());
             assertThat(group.fetch(group.replica(1), 0, 100, 0)).isInstanceOf(PartitionReply.OffsetOutOfRange.class);
             assertThat(group.status(1).logStartOffset()).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void compactedReplicaSubscribesToFrequentChecks() {
+        try (ReplicaGroup group = group(1)) {
+            write(group, group.awaitLeader(0), "a=1 a=2");
+            group.raft(1).tell(RaftCommand.RollSegment.INSTANCE);
+            replies.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+                KIT.system()
+                        .eventStream()
+                        .tell(new EventStream.Publish<>(new FrequentCheck(new CompactionCheck(scheduler, now.get()))));
+                return assertThat(read(group, 1, 0)).containsExactly("1:a=2");
+            });
         }
     }
 
