@@ -176,11 +176,11 @@ final class Codec {
 
         @Override
         public int read(byte[] target, int offset, int length) throws IOException {
-            if (reading && strict) {
-                throw new IOException("there is more than one member");
-            }
             int count = 0;
-            while (!reading && count == 0 && length > 0) {
+            for (int members = 0; !reading && count == 0 && length > 0; members++) {
+                if (strict && members > 2) { // the end of one member, an empty one, and the start of the next
+                    throw new IOException("there is more than one empty member in a row");
+                }
                 reading = true;
                 count = super.read(target, offset, length);
                 reading = false;

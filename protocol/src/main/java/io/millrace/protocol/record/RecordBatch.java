@@ -356,7 +356,9 @@ public final class RecordBatch {
             largest = Math.max(largest, cursor.sizeInBytes());
             total += cursor.sizeInBytes();
             headersMax = Math.max(headersMax, cursor.headerCount());
-            cursor.validateHeaderKeys();
+            if (!repair) { // Kafka accepts any bytes.
+                cursor.validateHeaderKeys();
+            }
         }
         if (repair && max != maxTimestampMillis()) {
             setMaxTimestamp(max);

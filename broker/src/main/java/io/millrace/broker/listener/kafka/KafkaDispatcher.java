@@ -62,6 +62,7 @@ final class KafkaDispatcher {
 
     private volatile boolean failed;
     private volatile boolean disconnected;
+    private boolean hasUnsendableResponse;
 
     /** Creates a dispatcher that charges large requests and responses to {@code memory}. */
     KafkaDispatcher(
@@ -172,7 +173,11 @@ final class KafkaDispatcher {
         }
         AbstractRequest body = reader.readRequest(key, version);
         if (disconnected && body.data() instanceof ProduceRequestData produce && produce.acks() != 0) {
-            return () -> send(slot, null, () -> {});
+            // Kafka writes the request, and stops reading when it cannot send the response.
+            if (hasUnsendableResponse) {
+                return () -> send(slot, null, () -> {});
+            }
+            hasUnsendableResponse = true;
         }
         // The API accounts for the records of a produce request.
         long heapBytes = reader.parsedBytes() + (key == ApiKeys.PRODUCE ? 0 : frame.remaining());

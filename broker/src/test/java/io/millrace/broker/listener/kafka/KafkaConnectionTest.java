@@ -239,13 +239,12 @@ class KafkaConnectionTest {
     }
 
     @Test
-    void queuedProduceThatNeedsAResponseIsDroppedAfterADisconnect() {
+    void onlyOneQueuedProduceThatNeedsAResponseIsHandledAfterADisconnect() {
         send(encode(produce(-1, 1), 9, 1));
-        client.send(encode(produce(-1, 1), 9, 2));
+        client.send(encode(produce(-1, 1), 9, 2), encode(produce(-1, 1), 9, 3));
         var unused = client.close();
         server.run(client);
-
-        assertThat(server.calls).hasSize(1);
+        assertThat(server.calls).hasSize(2);
     }
 
     @Test
