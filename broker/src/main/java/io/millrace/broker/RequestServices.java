@@ -155,6 +155,7 @@ final class RequestServices {
                 gateway,
                 reader,
                 shared.leaders(),
+                core.ledPartitions(),
                 topicChanges,
                 new LeaderTransferClient(system, core.controller()),
                 producerIds,

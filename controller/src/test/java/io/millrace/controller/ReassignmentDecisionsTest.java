@@ -249,7 +249,9 @@ class ReassignmentDecisionsTest {
     void replicationFactorCanBeRaisedOrLowered() {
         ClusterMetadata more = apply(metadata, ((Submit) resize(metadata, ALL, "orders", 4)).command());
         assertThat(more.topic("orders").orElseThrow().targetReplicas(0)).containsExactly(1, 2, 3, 4);
-assertThat(more.topic("orders").orElseThrow().minInSyncReplicas(0, 4)).as("while the new replica catches up").isEqualTo(3);
+        assertThat(more.topic("orders").orElseThrow().minInSyncReplicas(0, 4))
+                .as("while the new replica catches up")
+                .isEqualTo(3);
         assertThat(more.topic("orders").orElseThrow().targetReplicas(1)).containsExactly(2, 3, 1, 4);
 
         ClusterMetadata fewer = apply(metadata, ((Submit) resize(metadata, live(1, 2, 4), "orders", 2)).command());

@@ -8,6 +8,7 @@ import io.millrace.broker.api.admin.StalledWriteApi;
 import io.millrace.broker.api.consume.ConsumeApi;
 import io.millrace.broker.api.fetch.FetchApi;
 import io.millrace.broker.api.fetch.LeaderReadApi;
+import io.millrace.broker.api.fetch.ReplicaSelector;
 import io.millrace.broker.api.group.ClassicGroupApi;
 import io.millrace.broker.api.group.ConsumerGroupApi;
 import io.millrace.broker.api.group.GroupApi;
@@ -54,6 +55,7 @@ import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.partition.metrics.LedPartitions;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -115,6 +117,7 @@ public record Apis(
             PartitionGateway gateway,
             PartitionReader reader,
             LeaderView leaders,
+            LedPartitions ledPartitions,
             ControllerClient controllerClient,
             LeaderTransferClient leaderTransfers,
             ProducerIdManager producerIds,
@@ -244,8 +247,9 @@ public record Apis(
                 fetch,
                 new LeaderReadApi(
                         access,
-                        backend.topics(),
-                        leaders,
+                        new ReplicaSelector(
+                                backend.topics(), leaders, () -> live.get().followerRead()),
+                        backend.ledPartitions(),
                         timeouts,
                         errors,
                         settings.partition().fetchBytesMax(),

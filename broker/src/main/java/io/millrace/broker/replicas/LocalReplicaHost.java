@@ -43,6 +43,7 @@ import io.millrace.partition.replica.api.SegmentPolicy;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -154,6 +155,14 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
     @Override
     public boolean isReachable(int brokerId) {
         return brokerId == settings.brokerId() || peers.routes().containsKey(brokerId);
+    }
+
+    @Override
+    public OptionalLong bootId(int brokerId) {
+        PeerRoute route = peers.routes().get(brokerId);
+        return route == null
+                ? OptionalLong.empty()
+                : OptionalLong.of(route.peer().bootId());
     }
 
     /** Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. */

@@ -23,7 +23,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The actor that tracks the leader of each partition, on every broker.
+ * The actor that tracks the leader and the in-sync replicas of each partition, on every broker.
  *
  * <p>Local replicas report what they observe. A directory forwards only first-hand information to other brokers: that a
  * <em>local</em> replica leads in a term, or no longer leads. A newly discovered directory gets all current claims, and
@@ -73,7 +73,13 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
      *
      * @param ref the leader's actor, or null if that replica no longer leads in this term
      */
-    record Claim(long topicId, int partition, long term, int brokerId, @Nullable ActorRef<PartitionCommand> ref) {
+    record Claim(
+            long topicId,
+            int partition,
+            long term,
+            int brokerId,
+            @Nullable ActorRef<PartitionCommand> ref,
+            List<Integer> inSync) {
         PartitionKey key() {
             return new PartitionKey(topicId, partition);
         }
@@ -150,9 +156,9 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         // A local follower learns the leader's id but not its actor, and may briefly lose track of the leader. Neither
         // must overwrite the leader's own claim. If that claim was from the local replica, withdraw() handles it.
         boolean isLessInformative = ref == null && isKnownToLeadIn(observed.term(), key);
-        boolean changed = !isLessInformative && merge(key, observed.term(), broker, ref);
+        boolean changed = !isLessInformative && merge(key, new Leader(observed.term(), broker, ref, observed.inSync()));
         if (ref != null) {
-            Claim claim = new Claim(key.topicId(), key.partition(), observed.term(), brokerId, ref);
+            Claim claim = new Claim(key.topicId(), key.partition(), observed.term(), brokerId, ref, observed.inSync());
             ownClaims.put(key, claim);
             sendToPeers(claim);
         } else {
@@ -168,7 +174,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     private void withdraw(PartitionKey key) {
         Claim claim = ownClaims.get(key);
         if (claim != null && claim.ref() != null) {
-            Claim withdrawal = new Claim(claim.topicId(), claim.partition(), claim.term(), brokerId, null);
+            Claim withdrawal = new Claim(claim.topicId(), claim.partition(), claim.term(), brokerId, null, List.of());
             ownClaims.put(key, withdrawal);
             sendToPeers(withdrawal);
             if (isKnownToLeadIn(claim.term(), key)) {
@@ -190,7 +196,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         }
         for (Claim claim : message.claims()) {
             OptionalInt broker = claim.ref() == null ? OptionalInt.empty() : OptionalInt.of(claim.brokerId());
-            if (claim.brokerId() != brokerId && merge(claim.key(), claim.term(), broker, claim.ref())) {
+            if (claim.brokerId() != brokerId
+                    && merge(claim.key(), new Leader(claim.term(), broker, claim.ref(), claim.inSync()))) {
                 notifySubscribers(claim.key());
             }
         }
@@ -198,13 +205,12 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         return this;
     }
 
-    private boolean merge(PartitionKey key, long term, OptionalInt broker, @Nullable ActorRef<PartitionCommand> ref) {
+    private boolean merge(PartitionKey key, Leader leader) {
         Leader known = leaders.get(key);
-        if (known != null && known.term() > term) {
+        if (known != null && known.term() > leader.term()) {
             return false;
         }
 
-        Leader leader = new Leader(term, broker, ref);
         leaders.put(key, leader);
         return !leader.equals(known);
     }

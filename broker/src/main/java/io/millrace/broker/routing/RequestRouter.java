@@ -235,7 +235,11 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         if (request.atLocalReplica
                 && (reply instanceof PartitionReply.NotLeader || reply instanceof PartitionReply.ReplicaFailed)) {
             request.atLocalReplica = false;
-            enqueue(request, clockMillis.getAsLong());
+            if (lacksRequiredLeader(request.call)) {
+                fail(request, noLeader(target));
+            } else {
+                enqueue(request, clockMillis.getAsLong());
+            }
         } else if (reply instanceof PartitionReply.NotLeader) {
             retryLater(request, null);
         } else if (reply instanceof PartitionReply.ReplicaFailed failed) {

@@ -119,7 +119,7 @@ class LeaderDirectoryTest {
 
         observe(3, OptionalInt.empty(), null);
 
-        assertThat(nextClaim(peer)).isEqualTo(new LeaderDirectory.Claim(7, 0, 3, SELF, null));
+        assertThat(nextClaim(peer)).isEqualTo(new LeaderDirectory.Claim(7, 0, 3, SELF, null, List.of()));
         sync();
         assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isNull();
     }
@@ -131,7 +131,7 @@ class LeaderDirectoryTest {
 
         register(late);
 
-        assertThat(nextClaim(late)).isEqualTo(new LeaderDirectory.Claim(7, 0, 3, SELF, localRef));
+        assertThat(nextClaim(late)).isEqualTo(new LeaderDirectory.Claim(7, 0, 3, SELF, localRef, List.of()));
     }
 
     @Test
@@ -191,8 +191,8 @@ class LeaderDirectoryTest {
 
     @Test
     void claimsAreSerializable() {
-        LeaderDirectory.Claim leads = new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef);
-        LeaderDirectory.Claim withdrawn = new LeaderDirectory.Claim(7, 1, 3, OTHER, null);
+        LeaderDirectory.Claim leads = new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef, List.of());
+        LeaderDirectory.Claim withdrawn = new LeaderDirectory.Claim(7, 1, 3, OTHER, null, List.of());
 
         var unused = KIT.serializationTestKit()
                 .verifySerialization(new LeaderDirectory.Claims(1, List.of(leads, withdrawn), OTHER), true);
@@ -227,13 +227,13 @@ class LeaderDirectoryTest {
         acknowledge(first);
 
         assertThat(peer.expectMessageClass(LeaderDirectory.Claims.class).claims())
-                .containsExactly(new LeaderDirectory.Claim(7, 0, 5, SELF, localRef));
+                .containsExactly(new LeaderDirectory.Claim(7, 0, 5, SELF, localRef, List.of()));
     }
 
     @Test
     void receivedClaimsAreAcknowledged() {
-        directory.tell(
-                new LeaderDirectory.Claims(12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef)), OTHER));
+        directory.tell(new LeaderDirectory.Claims(
+                12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef, List.of())), OTHER));
 
         peer.expectMessage(new LeaderDirectory.ClaimsAck(12, SELF));
     }
@@ -248,12 +248,12 @@ class LeaderDirectoryTest {
 
     private void observe(long term, OptionalInt leader, @Nullable ActorRef<PartitionCommand> ref) {
         directory.tell(new LeaderDirectory.Observed(
-                new LeaderObserved(new ReplicaId("t", 7, 0, SELF), term, leader, Optional.ofNullable(ref))));
+                new LeaderObserved(new ReplicaId("t", 7, 0, SELF), term, leader, Optional.ofNullable(ref), List.of())));
     }
 
     private void claim(long term, ActorRef<PartitionCommand> ref) {
-        directory.tell(
-                new LeaderDirectory.Claims(1, List.of(new LeaderDirectory.Claim(7, 0, term, OTHER, ref)), OTHER));
+        directory.tell(new LeaderDirectory.Claims(
+                1, List.of(new LeaderDirectory.Claim(7, 0, term, OTHER, ref, List.of())), OTHER));
     }
 
     private Leader leader() {
@@ -267,7 +267,7 @@ class LeaderDirectoryTest {
         directory.tell(new LeaderDirectory.Subscribe(probe.ref()));
         PartitionKey marker = new PartitionKey(99, 0);
         directory.tell(new LeaderDirectory.Claims(
-                1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, remoteRef)), OTHER));
+                1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, remoteRef, List.of())), OTHER));
         probe.expectMessage(new LeaderChanged(marker, false));
     }
 

@@ -57,7 +57,7 @@ public record TopicDescription(
      * @param logStartOffset the first readable offset
      * @param highWatermark the offset after the last committed record
      * @param sizeBytes the size on the leader's disk, in bytes
-     * @param inSyncReplicas the ids of the brokers that have all committed records
+     * @param inSyncReplicas the ids of the brokers that keep up with the leader
      */
     public record PartitionDescription(
             int partition,
@@ -78,7 +78,7 @@ public record TopicDescription(
          * @param logStartOffset the first readable offset
          * @param highWatermark the offset after the last committed record
          * @param sizeBytes the size on the leader's disk, in bytes
-         * @param inSyncReplicas the ids of the brokers that have all committed records
+         * @param inSyncReplicas the ids of the brokers that keep up with the leader
          */
         public PartitionDescription {
             replicas = List.copyOf(replicas);

@@ -137,14 +137,16 @@ public record TopicMetadata(
     }
 
     /**
- * Returns the number of in-sync replicas that a write needs. As in Kafka, it is at most the number of replicas. Those
- * that a reassignment adds or removes do not count, so that it never blocks writes.
- */
-public int minInSyncReplicas(int partition, int configured) {
-return Math.min(configured, Math.min(replicas(partition).size(), targetReplicas(partition).size()));
-}
+     * Returns the number of in-sync replicas that a write needs. As in Kafka, it is at most the number of replicas. Those
+     * that a reassignment adds or removes do not count, so that it never blocks writes.
+     */
+    public int minInSyncReplicas(int partition, int configured) {
+        return Math.min(
+                configured,
+                Math.min(replicas(partition).size(), targetReplicas(partition).size()));
+    }
 
-/** Returns the replication factor that APIs report: the smallest number of replicas that any partition has now. */
+    /** Returns the replication factor that APIs report: the smallest number of replicas that any partition has now. */
     public int effectiveReplicationFactor() {
         return partitions.stream().mapToInt(List::size).min().orElse(replicationFactor);
     }

@@ -341,6 +341,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 || event instanceof RaftEvent.Truncated
                 || event instanceof RaftEvent.CaughtUp
                 || event instanceof RaftEvent.MembersInSync
+                || event instanceof RaftEvent.InSyncSetChanged
                 || event instanceof RaftEvent.MembershipCommitted
                 || event instanceof RaftEvent.ReadIndexResult)) {
             // The events listed above concern uncommitted entries or reads, which this replica does not use.

@@ -2,6 +2,7 @@ package io.millrace.partition.metrics;
 
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
@@ -15,6 +16,10 @@ public final class LedPartitions {
 
     public void remove(ReplicaId replica) {
         meters.remove(replica);
+    }
+
+    public Optional<LoadMeter> find(ReplicaId replica) {
+        return Optional.ofNullable(meters.get(replica));
     }
 
     public void forEach(BiConsumer<ReplicaId, LoadMeter> action) {

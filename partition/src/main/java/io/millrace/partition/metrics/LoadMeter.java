@@ -17,6 +17,7 @@ public final class LoadMeter {
     private final AtomicInteger openTransactions = new AtomicInteger();
     private final AtomicLong stableOffsetLag = new AtomicLong();
     private final AtomicLong oldestTransactionOffset = new AtomicLong(-1);
+    private final AtomicLong logStartOffset = new AtomicLong();
     private volatile @Nullable ReplicaLog log;
 
     public void produced(int bytes) {
@@ -31,6 +32,10 @@ public final class LoadMeter {
 
     public void setLog(ReplicaLog opened) {
         log = opened;
+    }
+
+    public void setLogStartOffset(long offset) {
+        logStartOffset.lazySet(offset);
     }
 
     public void setLaggingMembers(int count) {
@@ -55,6 +60,10 @@ public final class LoadMeter {
     /** Returns the bytes fetched by consumers. Replication traffic is not counted. */
     public long bytesOut() {
         return bytesOut.get();
+    }
+
+    public long logStartOffset() {
+        return logStartOffset.get();
     }
 
     public long requests() {

@@ -5,6 +5,7 @@ import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
+import java.util.List;
 import java.util.Optional;
 
 /** The part of a replica that reports the current leader to its broker, and publishes the load of a serving leader. */
@@ -14,6 +15,7 @@ final class LeadershipReporter {
     private final ActorRef<LeaderObserved> observer;
     private final LedPartitions ledPartitions;
     private final LoadMeter load = new LoadMeter();
+    private List<Integer> inSync = List.of();
 
     LeadershipReporter(
             ReplicaState state,
@@ -30,7 +32,8 @@ final class LeadershipReporter {
         return load;
     }
 
-    void reportTransactions() {
+    void reportOffsets() {
+        load.setLogStartOffset(state.logStartOffset());
         load.setTransactions(
                 state.openTransactions(),
                 state.lastStableOffset(),
@@ -38,7 +41,7 @@ final class LeadershipReporter {
     }
 
     void publishLoad() {
-        reportTransactions();
+        reportOffsets();
         ledPartitions.add(state.id(), load);
     }
 
@@ -49,6 +52,14 @@ final class LeadershipReporter {
     /** Reports the current term and leader. The report carries this replica's address only while it is serving. */
     void reportLeader() {
         Optional<ActorRef<PartitionCommand>> address = state.isServing() ? Optional.of(self) : Optional.empty();
-        observer.tell(new LeaderObserved(state.id(), state.term(), state.leader(), address));
+        observer.tell(new LeaderObserved(
+                state.id(), state.term(), state.leader(), address, state.isServing() ? inSync : List.of()));
+    }
+
+    void reportInSync(List<Integer> brokers) {
+        inSync = brokers;
+        if (state.isServing()) {
+            reportLeader();
+        }
     }
 }

@@ -98,6 +98,8 @@ final class RaftEventHandler {
         } else if (event instanceof RaftEvent.MembersInSync members) {
             writes.onMembersInSync(members.voters());
             leadership.load().setLaggingMembers(members.lagging());
+        } else if (event instanceof RaftEvent.InSyncSetChanged changed) {
+            leadership.reportInSync(changed.brokers());
         }
     }
 
@@ -178,7 +180,7 @@ final class RaftEventHandler {
         serveIfReady();
         writes.propose();
         reads.onCommitted();
-        leadership.reportTransactions();
+        leadership.reportOffsets();
         reassignment.reportIfComplete();
     }
 

@@ -97,6 +97,7 @@ public final class ReplicaGroup implements AutoCloseable {
     private final Map<Integer, ActorRef<ReplicaMessage>> running = new ConcurrentHashMap<>();
     private final Set<Integer> isolated = ConcurrentHashMap.newKeySet();
     private final TestProbe<LeaderObserved> observer;
+    private final Set<List<?>> announced = ConcurrentHashMap.newKeySet();
     /** Shared by all brokers. A change affects only replicas started afterwards. */
     ReassignmentThrottle throttle = new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED);
 
@@ -298,7 +299,10 @@ public final class ReplicaGroup implements AutoCloseable {
     public LeaderObserved awaitLeader(long afterTerm) {
         List<LeaderObserved> found = new ArrayList<>();
         observer.fishForMessage(TIMEOUT, seen -> {
-            if (seen.leaderRef().isPresent() && seen.term() > afterTerm) {
+            // A leader repeats its announcement when its in-sync replicas change.
+            if (seen.leaderRef().isPresent()
+                    && announced.add(List.of(seen.leaderRef(), seen.term()))
+                    && seen.term() > afterTerm) {
                 found.add(seen);
                 return akka.actor.testkit.typed.javadsl.FishingOutcomes.complete();
             }

@@ -11,6 +11,7 @@ import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.ListEdits;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.routing.ReplicaId;
@@ -325,22 +326,20 @@ public final class AdminApi {
                     DescribeTopicResponse.Builder response =
                             DescribeTopicResponse.newBuilder().setTopic(described);
                     for (int i = 0; i < described.getPartitionsCount(); i++) {
-                        response.addPartitions(state(i, Optional.ofNullable(byPartition.get(i))));
+                        response.addPartitions(
+                                state(new PartitionKey(topic.id(), i), Optional.ofNullable(byPartition.get(i))));
                     }
                     return response.build();
                 });
     }
 
-    private static PartitionState state(int partition, Optional<PartitionStatus> leader) {
-        PartitionState.Builder state = PartitionState.newBuilder().setPartition(partition);
+    private PartitionState state(PartitionKey key, Optional<PartitionStatus> leader) {
+        PartitionState.Builder state = PartitionState.newBuilder().setPartition(key.partition());
         leader.ifPresent(status -> {
             state.setLogStartOffset(status.logStartOffset())
                     .setHighWatermark(status.highWatermark())
-                    .setSizeBytes(status.sizeBytes())
-                    .addInSyncReplicas(status.brokerId());
-            status.peers().stream()
-                    .filter(peer -> peer.matchIndex() >= status.commitIndex())
-                    .forEach(peer -> state.addInSyncReplicas(peer.brokerId()));
+                    .setSizeBytes(status.sizeBytes());
+            leaders.leaderOf(key).ifPresent(known -> state.addAllInSyncReplicas(known.inSync()));
         });
         return state.build();
     }

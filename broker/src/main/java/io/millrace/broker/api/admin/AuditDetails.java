@@ -52,7 +52,8 @@ final class AuditDetails {
     static Map<String, Object> of(AlterBrokerConfigRequest request) {
         return Map.of(
                 "brokerId", request.hasBrokerId() ? request.getBrokerId() : "all",
-                "settings", settings(ConfigConversions.settings(request), key -> LiveSettings.isLive("millrace." + key)),
+                "settings",
+                        settings(ConfigConversions.settings(request), key -> LiveSettings.isLive("millrace." + key)),
                 "resetSettings", request.getResetSettingsList());
     }
 

@@ -5,14 +5,17 @@ import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionCall;
+import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -21,6 +24,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One fetch of {@link LeaderReadApi}. It reads the partitions in request order until the size limit is reached, and
@@ -36,8 +40,13 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     /** The broker's side of a fetch. */
     record Backend(OptionalInt broker, int partitionBytesMax, ExceptionMapper errors, Executor executor) {}
 
+    /** The partitions in request order, and how each one without an error is served. */
+    record Partitions(
+            List<MultiPartitionFetch.FetchSpec> specs, Map<PartitionKey, ReplicaSelector.Selection> selections) {}
+
     private final Backend backend;
     private final List<MultiPartitionFetch.FetchSpec> specs;
+    private final Map<PartitionKey, ReplicaSelector.Selection> selections;
     private final ReadMode mode;
     private final ReadContext context;
     private final ResponseMemoryPool.Reservation reservation;
@@ -46,14 +55,15 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
 
     LeaderFetch(
             Backend backend,
-            List<MultiPartitionFetch.FetchSpec> specs,
+            Partitions partitions,
             ReadMode mode,
             ReadContext context,
             ResponseMemoryPool.Reservation reservation,
             long waitUntilMillis,
             long deadlineMillis) {
         this.backend = backend;
-        this.specs = specs;
+        this.specs = partitions.specs();
+        this.selections = partitions.selections();
         this.mode = mode;
         this.context = context;
         this.reservation = reservation;
@@ -102,9 +112,15 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                 reservation.shrink(Math.max(0, budget - bytesRead.get()));
             }
             PartitionCall call =
-                    call(target, new PartitionRequest.Fetch(offset, limit, minBytes, waitUntilMillis, mode));
+                    call(target, new PartitionRequest.Fetch(offset, limit, minBytes, waitUntilMillis, mode(target)));
             return new MultiPartitionFetch.PendingFetch(
                     call.response().exceptionallyCompose(thrown -> afterFailedWait(target, thrown)), call::cancel);
+        }
+
+        /** KafkaJS does not advance past empty batches at the end of the log, and would fetch them in a busy loop. */
+        @Override
+        public boolean countsForMinBytes(LogSlice batches) {
+            return batches.recordCount(0) > 0;
         }
 
         private int count(PartitionReply reply) {
@@ -126,20 +142,36 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
     }
 
     private CompletionStage<PartitionReply> readNow(PartitionTarget target, long offset, int maxBytes) {
-        return maxBytes == 0
-                ? offsetsOnly(target)
-                : call(target, new PartitionRequest.Fetch(offset, maxBytes, 1, 0, mode))
-                        .response();
+        PartitionRequest fetch = new PartitionRequest.Fetch(offset, Math.max(1, maxBytes), 1, 0, mode(target));
+        if (maxBytes > 0 && selection(target).preferred().isEmpty()) {
+            return call(target, fetch).response();
+        }
+        // Only a fetch can confirm that the offset is out of range. On a follower, it would usually find records.
+        return offsetsOnly(target)
+                .thenCompose(reply -> reply instanceof PartitionReply.Fetched range
+                                && !fetch.allowsFollower()
+                                && (offset < range.logStartOffset() || offset > range.highWatermark())
+                        ? call(target, fetch).response()
+                        : CompletableFuture.completedFuture(reply));
+    }
+
+    private ReplicaSelector.Selection selection(@Nullable PartitionTarget target) {
+        return Objects.requireNonNull(
+                selections.get(Objects.requireNonNull(target).key()));
+    }
+
+    private ReadMode mode(PartitionTarget target) {
+        return selection(target).leader().equals(backend.broker()) ? mode : mode.onAnyReplica();
     }
 
     private CompletionStage<PartitionReply> offsetsOnly(PartitionTarget target) {
-        return call(target, new PartitionRequest.Offsets(OptionalLong.empty(), mode))
+        return call(target, new PartitionRequest.Offsets(OptionalLong.empty(), mode(target)))
                 .response()
                 .thenApply(reply -> ReadContext.withoutRecords((PartitionReply.Offsets) reply));
     }
 
     private PartitionCall call(PartitionTarget target, PartitionRequest request) {
-        return context.send(target, request, deadlineMillis, backend.broker());
+        return context.send(target, request, deadlineMillis, selection(target).leader());
     }
 
     private LeaderReadApi.Fetched response(List<MultiPartitionFetch.Outcome> outcomes, int budget) {
@@ -171,6 +203,7 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
                     fetched.logStartOffset(),
                     fetched.highWatermark(),
                     fetched.lastStableOffset(),
+                    size == 0 ? selection(outcome.spec().target()).preferred() : OptionalInt.empty(),
                     null));
         }
         reservation.resize(total + (long) outcomes.size() * PARTITION_OVERHEAD_BYTES);

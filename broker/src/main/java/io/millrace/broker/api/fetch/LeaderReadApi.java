@@ -2,7 +2,6 @@ package io.millrace.broker.api.fetch;
 
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
-import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.api.request.AccessControl;
 import io.millrace.broker.api.request.ExceptionMapper;
@@ -10,12 +9,17 @@ import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.request.RequestTimeouts;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
+import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.security.quota.Throttle;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,21 +31,26 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reads of clients that find leaders themselves. Nothing is forwarded. A partition fails with NO_LEADER unless this
- * broker leads it, in the epoch that the client expects. Results are in request order, with an error per partition.
- * Thread-safe.
+ * The reads of clients that find leaders themselves. A partition fails with NO_LEADER unless this broker leads it, in
+ * the epoch that the client expects. A fetch can also allow in-sync followers. Results are in request order, with an
+ * error per partition. Thread-safe.
  */
 public final class LeaderReadApi {
     /** A partition, and the leader epoch that the client expects, or -1 for any. */
     public record Source(String topic, int partition, int expectedEpoch) {}
 
-    /** One partition of a fetch. */
-    public record Position(Source source, long offset, int maxBytes) {}
+    /**
+     * One partition of a fetch.
+     *
+     * @param rack present if the client can read from followers; the empty string if it has no rack
+     */
+    public record Position(Source source, long offset, int maxBytes, Optional<String> rack) {}
 
     /**
      * The result of a fetch for one partition. With an error, the offsets are -1.
      *
      * @param batches whole batches, the first of which may start before the requested offset
+     * @param preferredReplica the broker from which to fetch instead; there are no batches then
      */
     public record PartitionRecords(
             List<Bytes> batches,
@@ -49,9 +58,10 @@ public final class LeaderReadApi {
             long logStartOffset,
             long highWatermark,
             long lastStableOffset,
+            OptionalInt preferredReplica,
             @Nullable ApiError error) {
         public static PartitionRecords failed(ApiError error) {
-            return new PartitionRecords(List.of(), List.of(), -1, -1, -1, error);
+            return new PartitionRecords(List.of(), List.of(), -1, -1, -1, OptionalInt.empty(), error);
         }
     }
 
@@ -99,7 +109,8 @@ public final class LeaderReadApi {
 
     private final AccessControl access;
     private final TopicLookup topics;
-    private final LeaderHints leaders;
+    private final ReplicaSelector replicas;
+    private final LedPartitions ledPartitions;
     private final RequestTimeouts timeouts;
     private final LeaderFetch.Backend backend;
 
@@ -110,17 +121,19 @@ public final class LeaderReadApi {
      */
     public LeaderReadApi(
             AccessControl access,
-            TopicLookup topics,
-            LeaderHints leaders,
+            ReplicaSelector replicas,
+            LedPartitions ledPartitions,
             RequestTimeouts timeouts,
             ExceptionMapper errors,
             int partitionBytesMax,
             Executor executor) {
         this.access = access;
-        this.topics = topics;
-        this.leaders = leaders;
+        this.topics = replicas.topics();
+        this.replicas = replicas;
+        this.ledPartitions = ledPartitions;
         this.timeouts = timeouts;
-        this.backend = new LeaderFetch.Backend(OptionalInt.of(leaders.broker()), partitionBytesMax, errors, executor);
+        this.backend = new LeaderFetch.Backend(
+                OptionalInt.of(replicas.leaders().broker()), partitionBytesMax, errors, executor);
     }
 
     /**
@@ -139,19 +152,24 @@ public final class LeaderReadApi {
         Map<String, ApiError> denied = access.deniedTopics(
                 context.caller(), Operation.READ, positions.stream().map(at -> at.source()
                         .topic()));
+        Map<PartitionKey, ReplicaSelector.Selection> selections = new HashMap<>();
         List<MultiPartitionFetch.FetchSpec> specs =
-                positions.stream().map(at -> spec(at, denied)).toList();
+                positions.stream().map(at -> spec(at, denied, selections)).toList();
+        boolean redirects = selections.values().stream()
+                .anyMatch(selection -> selection.preferred().isPresent());
         ReadLimits limits = new ReadLimits(
                 Math.max(1, Math.min(maxBytes, ReadLimits.TOTAL_BYTES_MAX)),
                 minBytes,
-                positions.isEmpty() ? 0 : Math.max(0, Math.min(maxWaitMillis, ReadLimits.WAIT_MILLIS_MAX)));
+                positions.isEmpty() || redirects
+                        ? 0
+                        : Math.max(0, Math.min(maxWaitMillis, ReadLimits.WAIT_MILLIS_MAX)));
         long now = context.nowMillis();
         long timeoutMillis = timeouts.timeoutMillis(context.caller(), limits.waitMillis());
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         LeaderFetch fetch = new LeaderFetch(
                 backend,
-                specs,
+                new LeaderFetch.Partitions(specs, selections),
                 ReadMode.leader(readCommitted).forKafkaClient(),
                 context,
                 reservation,
@@ -171,12 +189,15 @@ public final class LeaderReadApi {
         return throttle == null ? 0 : throttle.expectedWaitMillis();
     }
 
-    private MultiPartitionFetch.FetchSpec spec(Position at, Map<String, ApiError> denied) {
+    private MultiPartitionFetch.FetchSpec spec(
+            Position at, Map<String, ApiError> denied, Map<PartitionKey, ReplicaSelector.Selection> selections) {
         PartitionTarget target = null;
         ApiError problem = null;
         try {
-            PartitionTarget led = resolve(at.source(), denied).target();
-            target = topics.partition(topics.readableTopic(led.topic()), led.partition());
+            ReplicaSelector.Selection selection = resolve(at.source(), at.rack(), denied);
+            var unused = topics.readableTopic(at.source().topic());
+            target = selection.target();
+            selections.put(target.key(), selection);
         } catch (ApiException e) {
             problem = backend.errors().toApiError(e);
         }
@@ -202,6 +223,17 @@ public final class LeaderReadApi {
         return new Fetched(allowed, fetched.sizeBytes(), fetched.throttleMillis());
     }
 
+    /** Returns the log start offset without authorization, or -1 unless this broker leads the partition. */
+    public long logStartOffset(String topic, int partition) {
+        return topics.metadata()
+                .topic(topic)
+                .filter(known -> known.hasPartition(partition))
+                .flatMap(known -> ledPartitions.find(new ReplicaId(
+                        topic, known.id(), partition, replicas.leaders().broker())))
+                .map(LoadMeter::logStartOffset)
+                .orElse(-1L);
+    }
+
     /** Looks up offsets in any number of partitions. */
     public CompletionStage<List<Found>> findOffsets(List<Lookup> lookups, RequestContext caller, ReadContext context) {
         Map<String, ApiError> denied =
@@ -211,7 +243,7 @@ public final class LeaderReadApi {
         ReadWindow window = new ReadWindow(0);
         List<CompletableFuture<Found>> results = lookups.stream()
                 .map(lookup -> window.submit(() -> {
-                            LedPartition led = resolve(lookup.source(), denied);
+                            var led = resolve(lookup.source(), Optional.empty(), denied);
                             return new OffsetSearch(
                                             led.epoch(),
                                             ReadMode.leader(lookup.readCommitted()),
@@ -228,21 +260,11 @@ public final class LeaderReadApi {
                         done -> results.stream().map(CompletableFuture::join).toList(), backend.executor());
     }
 
-    private record LedPartition(PartitionTarget target, int epoch) {}
-
-    private LedPartition resolve(Source source, Map<String, ApiError> denied) {
+    private ReplicaSelector.Selection resolve(Source source, Optional<String> rack, Map<String, ApiError> denied) {
         ApiError denial = denied.get(source.topic());
         if (denial != null) {
             throw denial.asException();
         }
-        PartitionTarget target = topics.partition(topics.topic(source.topic()), source.partition());
-        return leaders.leaders()
-                .readyLeaderOf(target.key())
-                .filter(leader -> leader.broker().equals(backend.broker()))
-                .filter(leader -> source.expectedEpoch() < 0 || source.expectedEpoch() == leader.term())
-                .map(leader -> new LedPartition(target, (int) leader.term()))
-                .orElseThrow(() -> new ApiError.NoLeader(
-                                target.topic(), target.partition(), leaders.remoteLeader(target), Optional.empty())
-                        .asException());
+        return replicas.select(source, rack);
     }
 }

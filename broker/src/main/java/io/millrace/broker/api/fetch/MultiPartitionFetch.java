@@ -2,6 +2,7 @@ package io.millrace.broker.api.fetch;
 
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.List;
 import java.util.Optional;
@@ -27,6 +28,10 @@ final class MultiPartitionFetch {
          * @param waits whether the fetch waits for {@code minBytes}, up to the request's maximum wait
          */
         PendingFetch send(PartitionTarget target, long offset, int maxBytes, int minBytes, boolean waits);
+
+        default boolean countsForMinBytes(LogSlice batches) {
+            return true;
+        }
     }
 
     /**
@@ -56,6 +61,8 @@ final class MultiPartitionFetch {
         final FetchSpec spec;
         /** Whether a fetch is in flight. */
         boolean inFlight;
+
+        boolean countsForMinBytes;
 
         @Nullable PendingFetch pending;
 
@@ -144,6 +151,7 @@ final class MultiPartitionFetch {
         if (reply instanceof PartitionReply.Fetched fetched) {
             waitExpired |= waited && fetched.batches().sizeBytes() <= slot.sizeBytes();
             slot.fetched = fetched;
+            slot.countsForMinBytes = sender.countsForMinBytes(fetched.batches());
         } else {
             slot.error =
                     toApiError.apply(thrown == null ? new IllegalStateException("unexpected reply: " + reply) : thrown);
@@ -160,7 +168,10 @@ final class MultiPartitionFetch {
             return;
         }
         boolean failed = slots.stream().anyMatch(slot -> slot.error != null);
-        long sizeBytes = slots.stream().mapToLong(Slot::sizeBytes).sum();
+        long sizeBytes = slots.stream()
+                .filter(slot -> slot.countsForMinBytes)
+                .mapToLong(Slot::sizeBytes)
+                .sum();
         if (failed || !mayWait || waitExpired || sizeBytes >= minBytes) {
             finish();
         } else {

@@ -49,8 +49,9 @@ public final class MetadataApi {
      *
      * @param epoch its Raft term, which it also writes into record batches
      * @param local whether it is this broker
+     * @param inSync the brokers of the in-sync replicas
      */
-    public record CurrentLeader(int broker, int epoch, boolean local) {}
+    public record CurrentLeader(int broker, int epoch, boolean local, List<Integer> inSync) {}
 
     /** A partition and its replicas, the preferred leader first. */
     public record PartitionInfo(int partition, Optional<CurrentLeader> leader, List<Integer> replicas) {}
@@ -163,7 +164,7 @@ public final class MetadataApi {
     private Optional<CurrentLeader> leader(long topicId, int partition) {
         return leaders.advertisedLeader(new PartitionKey(topicId, partition)).map(leader -> {
             int broker = leader.broker().orElseThrow();
-            return new CurrentLeader(broker, (int) leader.term(), broker == leaders.broker());
+            return new CurrentLeader(broker, (int) leader.term(), broker == leaders.broker(), leader.inSync());
         });
     }
 }

@@ -62,11 +62,13 @@ final class SequenceGaps {
     private final Map<Key, Integer> inFlight = new HashMap<>();
 
     /** Whether a failure is missing from the gaps. Only a retry is then known to be its producer's oldest batch. */
-private boolean isIncomplete;
+    private boolean isIncomplete;
 
-synchronized void onUntrackedFailure() { isIncomplete = true; }
+    synchronized void onUntrackedFailure() {
+        isIncomplete = true;
+    }
 
-/** Runs a write. Returns its outcome, which is a failed stage if the write throws. */
+    /** Runs a write. Returns its outcome, which is a failed stage if the write throws. */
     <T> CompletionStage<T> track(Key key, Bytes batches, Function<SequencePolicy, CompletionStage<T>> write) {
         ProducerBatch batch = producerBatch(batches);
         CompletionStage<T> outcome;
@@ -101,8 +103,9 @@ synchronized void onUntrackedFailure() { isIncomplete = true; }
     private synchronized SequencePolicy onStarted(Key key, ProducerBatch batch) {
         Gap gap = gaps.get(key);
         boolean alone = inFlight.merge(key, 1, Integer::sum) == 1;
-        boolean overtakes = isIncomplete ? gap == null || !gap.failed().equals(batch) : gap != null && gap.precedes(batch);
-return alone && !overtakes ? SequencePolicy.KAFKA_RESUME : SequencePolicy.KAFKA;
+        boolean overtakes =
+                isIncomplete ? gap == null || !gap.failed().equals(batch) : gap != null && gap.precedes(batch);
+        return alone && !overtakes ? SequencePolicy.KAFKA_RESUME : SequencePolicy.KAFKA;
     }
 
     private synchronized void onFinished(Key key) {
@@ -131,7 +134,8 @@ return alone && !overtakes ? SequencePolicy.KAFKA_RESUME : SequencePolicy.KAFKA;
         if (key.topic().length() <= TopicName.LENGTH_MAX) {
             gaps.put(key, new Gap(batch, error, 0));
             if (gaps.size() > PARTITIONS_MAX) {
-                gaps.remove(gaps.keySet().iterator().next()); isIncomplete = true;
+                gaps.remove(gaps.keySet().iterator().next());
+                isIncomplete = true;
             }
         }
         return error;

@@ -72,9 +72,11 @@ public final class WriteContext {
     }
 
     /** Records that the listener has refused a batch itself, with an error that its producer retries. */
-public void onBatchRefused() { sequenceGaps.onUntrackedFailure(); }
+    public void onBatchRefused() {
+        sequenceGaps.onUntrackedFailure();
+    }
 
-SequenceGaps sequenceGaps() {
+    SequenceGaps sequenceGaps() {
         return sequenceGaps;
     }
 

@@ -29,12 +29,15 @@ public final class CoordinatorManager extends AbstractBehavior<CoordinatorManage
     /** A leader observation from a local replica. */
     public record Observed(LeaderObserved observed) implements Command {}
 
-    private record Ready(LeaderObserved observed, ActorRef<ReplicaMessage> coordinator) implements Command {}
+    private record Ready(ReplicaId replica, ActorRef<ReplicaMessage> coordinator) implements Command {}
+
+    /** A coordinator, and the latest observation of its partition. */
+    private record Running(ActorRef<ReplicaMessage> actor, LeaderObserved observed, boolean isReady) {}
 
     private final ActorRef<LeaderDirectory.Command> directory;
     private final CoordinatorSettings settings;
     private final Map<String, CoordinatorType<?, ?, ?>> typesByTopic = new HashMap<>();
-    private final Map<ReplicaId, ActorRef<ReplicaMessage>> coordinators = new HashMap<>();
+    private final Map<ReplicaId, Running> coordinators = new HashMap<>();
 
     public static Behavior<Command> create(
             ActorRef<LeaderDirectory.Command> directory,
@@ -69,9 +72,14 @@ public final class CoordinatorManager extends AbstractBehavior<CoordinatorManage
             directory.tell(new LeaderDirectory.Observed(observed));
             return this;
         }
-        ActorRef<ReplicaMessage> before = coordinators.remove(observed.replica());
-        if (before != null) {
-            getContext().stop(before);
+        Running before = coordinators.remove(observed.replica());
+        if (before != null
+                && before.observed().term() == observed.term()
+                && before.observed().leaderRef().equals(observed.leaderRef())) {
+            update(new Running(before.actor(), observed, before.isReady())); // The in-sync replicas have changed.
+            return this;
+        } else if (before != null) {
+            getContext().stop(before.actor());
         }
         if (observed.leaderRef().isPresent()) {
             startCoordinator(type, observed, observed.leaderRef().get());
@@ -90,22 +98,30 @@ public final class CoordinatorManager extends AbstractBehavior<CoordinatorManage
                 observed.term(),
                 partition,
                 settings,
-                () -> self.tell(new Ready(observed, context.getSelf()))));
-        coordinators.put(
-                observed.replica(),
-                getContext()
-                        .spawnAnonymous(coordinator, DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)));
+                () -> self.tell(new Ready(observed.replica(), context.getSelf()))));
+        ActorRef<ReplicaMessage> actor =
+                getContext().spawnAnonymous(coordinator, DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS));
+        update(new Running(actor, observed, false));
     }
 
     private Behavior<Command> onReady(Ready message) {
-        LeaderObserved observed = message.observed();
-        if (message.coordinator().equals(coordinators.get(observed.replica()))) {
+        Running running = coordinators.get(message.replica());
+        if (running != null && running.actor().equals(message.coordinator())) {
+            update(new Running(running.actor(), running.observed(), true));
+        }
+        return this;
+    }
+
+    private void update(Running running) {
+        LeaderObserved observed = running.observed();
+        coordinators.put(observed.replica(), running);
+        if (running.isReady()) {
             directory.tell(new LeaderDirectory.Observed(new LeaderObserved(
                     observed.replica(),
                     observed.term(),
                     observed.leader(),
-                    Optional.of(message.coordinator().narrow()))));
+                    Optional.of(running.actor().narrow()),
+                    observed.inSync())));
         }
-        return this;
     }
 }

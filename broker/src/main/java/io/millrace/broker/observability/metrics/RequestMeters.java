@@ -28,6 +28,7 @@ public final class RequestMeters implements RequestListener {
     private final Timer fetchThrottle;
     private final Counter connectionsOverQuota;
     private final LongAdder coordinated = new LongAdder();
+    private final LongAdder followerFetchBytes = new LongAdder();
     private final LongAdder denials = new LongAdder();
     private volatile LongSupplier filterFailures = () -> 0;
     private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
@@ -53,6 +54,9 @@ public final class RequestMeters implements RequestListener {
                 .register(registry);
         FunctionCounter.builder("millrace.group.requests", coordinated, LongAdder::sum)
                 .description("Consumer group requests completed through this broker.")
+                .register(registry);
+        FunctionCounter.builder("millrace.kafka.follower.fetch.bytes", followerFetchBytes, LongAdder::sum)
+                .description("Bytes that Kafka clients fetched from this broker for partitions that it follows.")
                 .register(registry);
         FunctionCounter.builder("millrace.filter.failures", this, meters -> meters.filterFailures.getAsLong())
                 .description("Times that a record was skipped because a consumer's filter failed on it.")
@@ -103,6 +107,7 @@ public final class RequestMeters implements RequestListener {
             if (!batches.isEmpty()) {
                 counters.fetchRecords.add(batches.recordCount(typed.offset()));
                 counters.fetchBytes.add(batches.sizeBytes());
+                followerFetchBytes.add(typed.mode().kafkaClient() && typed.allowsFollower() ? batches.sizeBytes() : 0);
             }
             fetch.record(nanos, TimeUnit.NANOSECONDS);
         } else if (request instanceof PartitionRequest.Coordinate) {

@@ -99,11 +99,14 @@ class SequenceGapsTest {
         assertThat(policies).containsOnly(SequencePolicy.KAFKA);
     }
 
-@Test void onlyRetriesResumeAfterAGapWasEvicted() {
-for (int partition = 0; partition <= 1_000; partition++) { reported(partition, 0, 0, OVERLOADED); }
-reported(0, 0, 1, new ApiError.UnknownProducer("orders", 0, 7));
-reported(0, 0, 1, null);
+    @Test
+    void onlyRetriesResumeAfterAGapWasEvicted() {
+        for (int partition = 0; partition <= 1_000; partition++) {
+            reported(partition, 0, 0, OVERLOADED);
+        }
+        reported(0, 0, 1, new ApiError.UnknownProducer("orders", 0, 7));
+        reported(0, 0, 1, null);
 
-assertThat(policies).endsWith(SequencePolicy.KAFKA, SequencePolicy.KAFKA_RESUME);
-}
+        assertThat(policies).endsWith(SequencePolicy.KAFKA, SequencePolicy.KAFKA_RESUME);
+    }
 }

@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.function.ObjLongConsumer;
 
 /**
  * One member of a Raft group, as a deterministic state machine: {@link #step} takes an event and returns the actions to
@@ -453,6 +454,14 @@ public final class RaftCore {
         return isQuiesced()
                 ? quiescence.reachableVoters().size()
                 : leadership.countInSyncVoters(index, state.nowMillis());
+    }
+
+    /** See {@link LeaderState#forEachVoter}. Does nothing on a member that is not the leader. */
+    public void forEachVoter(ObjLongConsumer<NodeId> action) {
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            leadership.forEachVoter(action);
+        }
     }
 
     /** Returns the membership in effect. After a change, this is a different object. */

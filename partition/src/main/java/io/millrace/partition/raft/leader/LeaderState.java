@@ -20,6 +20,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -466,6 +467,15 @@ public final class LeaderState {
     private boolean isInSync(Progress progress, long index, long nowMillis) {
         return progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax())
                 && progress.matchIndex() >= index;
+    }
+
+    /** Passes each other voter with an intact log to the action, with its match index. */
+    public void forEachVoter(ObjLongConsumer<NodeId> action) {
+        peers.forEach((peer, progress) -> {
+            if (countsForQuorum(peer, progress) && !progress.isRebuildRequested()) {
+                action.accept(peer, progress.matchIndex());
+            }
+        });
     }
 
     private long matchIndexOf(NodeId voter) {

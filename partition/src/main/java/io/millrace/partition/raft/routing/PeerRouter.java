@@ -1,5 +1,7 @@
 package io.millrace.partition.raft.routing;
 
+import java.util.OptionalLong;
+
 /** Routes messages to replicas on any broker. */
 public interface PeerRouter {
     /**
@@ -12,4 +14,9 @@ public interface PeerRouter {
 
     /** Returns whether the broker is alive, according to the peer connections. */
     boolean isReachable(int brokerId);
+
+    /** Returns a number that changes when another broker restarts, or empty if that broker is not reachable. */
+    default OptionalLong bootId(int brokerId) {
+        return isReachable(brokerId) ? OptionalLong.of(0) : OptionalLong.empty();
+    }
 }

@@ -4,8 +4,9 @@ import io.millrace.partition.raft.core.RaftCore;
 import java.util.Optional;
 
 /**
- * Tracks the in-sync replicas of a group. Once per second it checks which members have everything that the leader had
- * committed one second earlier.
+ * Counts the members that keep up closely, for {@code min.insync.replicas} and for balancing. Once per second it checks
+ * which members have everything that the leader had committed one second earlier. This is stricter than
+ * {@link InSyncSet}, because a commit does not wait for all in-sync replicas as it does in Kafka.
  */
 final class IsrTracker {
     private static final long CHECK_INTERVAL_MILLIS = 1_000;

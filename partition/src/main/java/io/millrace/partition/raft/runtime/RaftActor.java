@@ -92,7 +92,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
             RaftGroup group,
             ReplicaContext context,
             ActorRef<RaftEvent> owner) {
-        super(PersistenceId.ofUniqueId("raft|" + group.id().group() + "@" + group.id().brokerId())); // part of a file name
+        super(PersistenceId.ofUniqueId(
+                "raft|" + group.id().group() + "@" + group.id().brokerId())); // part of a file name
         this.actor = actor;
         this.timers = timers;
         this.group = group;

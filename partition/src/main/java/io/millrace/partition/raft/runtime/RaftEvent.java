@@ -95,6 +95,9 @@ public sealed interface RaftEvent {
      */
     record MembersInSync(int voters, int lagging) implements RaftEvent {}
 
+    /** The brokers of the leader's {@link InSyncSet} have changed. The leader is first. */
+    record InSyncSetChanged(List<Integer> brokers) implements RaftEvent {}
+
     /** The log is no longer {@link ReplicaLog#isBehind}. */
     record CaughtUp() implements RaftEvent {}
 

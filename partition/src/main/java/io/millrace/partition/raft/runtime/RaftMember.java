@@ -27,6 +27,7 @@ import io.millrace.partition.raft.transport.FrameReceiver;
 import io.millrace.partition.raft.transport.InboundFrame;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -66,6 +67,12 @@ final class RaftMember {
     private final SnapshotSender snapshots;
     private final LogSender sender;
     private final IsrTracker isrTracker = new IsrTracker();
+
+    /** Null unless this member leads. */
+    private @Nullable InSyncSet inSyncSet;
+
+    /** Whether the current step may add a follower to that set. */
+    private boolean followerMayJoin;
 
     /** Whether a leadership transfer is in progress, either requested or started by the member itself. */
     private boolean transferring;
@@ -271,6 +278,19 @@ final class RaftMember {
 
     private void reportInSync() {
         isrTracker.check(core, nowMillis()).ifPresent(owner::tell);
+        updateInSyncSet();
+    }
+
+    private void updateInSyncSet() {
+        followerMayJoin = false;
+        if (inSyncSet != null && core.isLeaderIn(core.term())) {
+            List<InSyncSet.Voter> voters = new ArrayList<>();
+            core.forEachVoter((node, matchIndex) -> voters.add(new InSyncSet.Voter(
+                    node.value(), matchIndex, context.peers().bootId(node.value()))));
+            inSyncSet
+                    .update(voters, core.commitIndex(), core.isQuiesced(), nowMillis())
+                    .ifPresent(brokers -> owner.tell(new RaftEvent.InSyncSetChanged(brokers)));
+        }
     }
 
     private Effect<PersistedHardState, PersistedHardState> onFrame(InboundFrame frame) {
@@ -290,6 +310,9 @@ final class RaftMember {
                 message instanceof Message.PreVoteResponse response && response.granted() && electionPermit.isWaiting();
         if (isLate || isTransferToFullDisk(message)) {
             return none();
+        }
+        if (inSyncSet != null && message instanceof Message.AppendAccepted && message.term() == core.term()) {
+            followerMayJoin = inSyncSet.onAccepted(message.from().value());
         }
         Message accepted = dropEntriesIfDiskFull(message);
         return filter.isConsistent(accepted) ? step(new Input.Received(accepted)) : none();
@@ -624,11 +647,15 @@ final class RaftMember {
                 context.metrics().campaigned();
             }
             owner.tell(new RaftEvent.RoleChanged(change.role(), change.term(), leader, change.lastIndex()));
+            inSyncSet = change.role() == Role.LEADER ? new InSyncSet(core.self().value(), change.lastIndex()) : null;
             if (change.role() == Role.LEADER) {
                 isrTracker.reset();
                 reportInSync();
             }
         });
+        if (followerMayJoin) {
+            updateInSyncSet(); // before the commit event, with which a new leader announces itself
+        }
         // must precede the commit event, because the leader uses it to decide whether a reassignment is complete
         reportMembership();
         out.committed().ifPresent(index -> owner.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries())));

@@ -9,7 +9,7 @@ package io.millrace.partition.replica.api;
  *     quorum first.
  * @param readCommitted whether the read stops at the last stable offset and omits aborted transactions
  * @param kafkaClient whether aborted batches are listed instead of omitted. Some Kafka clients advance only past records
- *     that they receive. Such a read is always local, so this flag is not serialized.
+ *     that they receive.
  */
 public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCommitted, boolean kafkaClient) {
     /** A read from the leader, up to its commit index. */
@@ -18,6 +18,7 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
     private static final int ANY_REPLICA = 1;
     private static final int LINEARIZABLE = 2;
     private static final int READ_COMMITTED = 4;
+    private static final int KAFKA_CLIENT = 8;
 
     public ReadMode(boolean anyReplica, boolean linearizable, boolean readCommitted) {
         this(anyReplica, linearizable, readCommitted, false);
@@ -37,6 +38,10 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
         return new ReadMode(anyReplica, linearizable, readCommitted, true);
     }
 
+    public ReadMode onAnyReplica() {
+        return new ReadMode(true, linearizable, readCommitted, kafkaClient);
+    }
+
     /** Returns the offset at which a read in this mode ends. */
     public long endOffset(long highWatermark, long lastStableOffset) {
         return readCommitted ? lastStableOffset : highWatermark;
@@ -45,13 +50,18 @@ public record ReadMode(boolean anyReplica, boolean linearizable, boolean readCom
     byte code() {
         return (byte) ((anyReplica ? ANY_REPLICA : 0)
                 | (linearizable ? LINEARIZABLE : 0)
-                | (readCommitted ? READ_COMMITTED : 0));
+                | (readCommitted ? READ_COMMITTED : 0)
+                | (kafkaClient ? KAFKA_CLIENT : 0));
     }
 
     static ReadMode ofCode(byte code) {
-        if ((code & ~(ANY_REPLICA | LINEARIZABLE | READ_COMMITTED)) != 0) {
+        if ((code & ~(ANY_REPLICA | LINEARIZABLE | READ_COMMITTED | KAFKA_CLIENT)) != 0) {
             throw new IllegalArgumentException("Unknown read mode code " + code);
         }
-        return new ReadMode((code & ANY_REPLICA) != 0, (code & LINEARIZABLE) != 0, (code & READ_COMMITTED) != 0);
+        return new ReadMode(
+                (code & ANY_REPLICA) != 0,
+                (code & LINEARIZABLE) != 0,
+                (code & READ_COMMITTED) != 0,
+                (code & KAFKA_CLIENT) != 0);
     }
 }

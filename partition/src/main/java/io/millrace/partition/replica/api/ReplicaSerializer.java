@@ -152,7 +152,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             return fixed
                     + ProducerWireFormat.DUPLICATE_BYTES * produced.duplicates().size();
         } else if (message instanceof PartitionReply.Fetched fetched) {
-            return fixed + fetched.batches().sizeBytes();
+            return fixed
+                    + fetched.batches().sizeBytes()
+                    + AbortedTransaction.BYTES * fetched.aborted().size();
         } else if (message instanceof PartitionCommand.Coordinate coordinate) {
             return fixed + coordinate.request().sizeBytes();
         } else if (message instanceof PartitionReply.Coordinated coordinated) {
@@ -216,6 +218,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(fetched.requestId()).putLong(fetched.logStartOffset()).putLong(fetched.highWatermark());
             to.putLong(fetched.lastStableOffset()).putInt(fetched.batches().sizeBytes());
             fetched.batches().chunks().forEach(piece -> to.put(piece.array(), piece.arrayOffset(), piece.sizeBytes()));
+            AbortedTransaction.putAll(to, fetched.aborted());
         } else if (message instanceof PartitionCommand.GetOffsets get) {
             to.putLong(get.requestId()).put(get.mode().code());
             putOptional(to, get.timestampMillis());
@@ -363,7 +366,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
                         LogSlice.of(LengthPrefixed.getPayload(from)),
                         logStartOffset,
                         highWatermark,
-                        lastStableOffset);
+                        lastStableOffset,
+                        AbortedTransaction.getAll(from));
             }
             case OFFSETS -> {
                 long logStartOffset = from.getLong();

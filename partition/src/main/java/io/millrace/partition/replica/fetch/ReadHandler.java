@@ -352,7 +352,11 @@ public final class ReadHandler {
 
     private void serve(Fetch fetch) {
         long earliest = replica.logStartOffset();
-        long latest = replica.offsets().highWatermark();
+        // A Kafka client that comes from the leader can be ahead of the commit index here. It waits, because it would
+        // stay ahead if the leader served it again.
+        long latest = fetch.mode().kafkaClient() && !replica.isServing()
+                ? replica.offsets().logEndOffset()
+                : replica.offsets().highWatermark();
         if (!replica.isServing()
                 && (fetch.offset() < earliest || fetch.offset() > latest || !replica.isLogStartOffsetKnown())) {
             reject(fetch); // the leader may have this offset
@@ -406,10 +410,6 @@ public final class ReadHandler {
             serve(fetch); // the records were deleted during the read
         } else if (read.batches().isEmpty()) {
             reject(fetch); // after a restart, a follower's high watermark can be below the end of its compacted log
-        } else if (fetch.mode().kafkaClient()
-                && read.batches().nextOffset() < endOffset(fetch)
-                && read.batches().batches().stream().allMatch(batch -> batch.recordCount() == 0)) {
-            serve(fetch.at(read.batches().nextOffset())); // KafkaJS would fetch the empty last batch for ever
         } else {
             filterAndRespond(fetch, read.batches(), 0);
         }
@@ -509,7 +509,10 @@ public final class ReadHandler {
         boolean hasEnoughBytes =
                 hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
         boolean mayWait = replica.isServing() || (fetch.mode().anyReplica() && replica.problem() == null);
-        if (hasEnoughBytes || fetch.maxWaitMillis() <= 0 || !mayWait) {
+        if (hitSizeLimit && fetch.mode().kafkaClient() && batches.recordCount(0) == 0) {
+            // KafkaJS would fetch these empty batches for ever. A message avoids recursion if many follow.
+            actor.getSelf().tell(fetch.at(batches.nextOffset()));
+        } else if (hasEnoughBytes || fetch.maxWaitMillis() <= 0 || !mayWait) {
             PartitionReply fetched = new PartitionReply.Fetched(
                     fetch.requestId(),
                     batches,

@@ -12,6 +12,7 @@ import akka.serialization.Serializer;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerDescription;
+import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
@@ -56,13 +57,15 @@ class ReplicaSerializerTest {
         return List.of(
                 ReplicaMessage.Open.INSTANCE,
                 new PartitionCommand.Produce(1, payload, 3, replies.getRef()),
-                new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 0, true, false, replies.getRef()),
-                new PartitionCommand.Produce(1, payload, 0, Payload.EMPTY, 0, false, true, replies.getRef()),
+                new PartitionCommand.Produce(
+                        1, payload, 3, Payload.EMPTY, 0, true, false, SequencePolicy.STRICT, replies.getRef()),
+                new PartitionCommand.Produce(
+                        1, payload, 0, Payload.EMPTY, 0, false, true, SequencePolicy.STRICT, replies.getRef()),
                 new PartitionReply.Produced(1, 2, 3, false, List.of(), Optional.of(new WriteTimings(4, 5, 6, 7))),
                 new PartitionCommand.Produce(1, payload, 3, Payload.wrap(new byte[48]), replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, replies.getRef()),
                 new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, false), replies.getRef()),
-                new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, true, true), replies.getRef()),
+                new PartitionCommand.Fetch(2, 3, 4, 5, 6, new ReadMode(true, true, true, true), replies.getRef()),
                 new PartitionCommand.Produce(1, payload, 3, Payload.EMPTY, 9, replies.getRef()),
                 new PartitionCommand.DescribeProducers(1, replies.getRef()),
                 new PartitionReply.Producers(1, List.of(new ProducerDescription(2, (short) 3, 4, 5, 6))),
@@ -88,7 +91,7 @@ class ReplicaSerializerTest {
                 rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD),
                 rejected(new SequenceVerdict.Fenced((short) 7)),
                 rejected(new SequenceVerdict.OutOfOrder(17)),
-                new PartitionReply.Fetched(1, LogSlice.of(payload), 2, 4, 3),
+                new PartitionReply.Fetched(1, LogSlice.of(payload), 2, 4, 3, List.of(new AbortedTransaction(5, 6))),
                 new PartitionReply.Offsets(1, 2, 4, 3, Optional.empty()),
                 new PartitionReply.Offsets(1, 2, 3, Optional.of(new OffsetAndTimestamp(4, 5))),
                 new PartitionReply.Status(

@@ -19,8 +19,11 @@ import io.millrace.shaded.kafka.common.record.MemoryRecords;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -30,6 +33,7 @@ import java.util.concurrent.CompletionStage;
  */
 final class FetchHandler {
     private static final int CLIENT_PAUSES_VERSION = 8;
+    private static final int FOLLOWER_FETCH_VERSION = 11;
     private static final int TOPIC_IDS_VERSION = 13;
     private static final int LEADER_HINT_VERSION = 16;
 
@@ -47,18 +51,21 @@ final class FetchHandler {
     }
 
     /** A partition that is read, and its entry in the response. */
-    private record Slot(Position position, PartitionData result) {}
+    private record Slot(Position position, PartitionData result, boolean readCommitted) {}
 
     CompletionStage<FetchResponseData> fetch(FetchRequestData data, KafkaRequest request) {
         FetchResponseData response = new FetchResponseData();
-        if (data.sessionId() != 0) {
+        if (data.sessionEpoch() != 0 && data.sessionEpoch() != -1) { // These two epochs mean a full fetch.
             return CompletableFuture.completedFuture(response.setErrorCode(Errors.FETCH_SESSION_ID_NOT_FOUND.code()));
         }
         boolean byId = request.version() >= TOPIC_IDS_VERSION;
         boolean fromReplica = data.replicaId() >= 0 || data.replicaState().replicaId() >= 0;
+        boolean readCommitted = isReadCommitted(data.isolationLevel());
         int waitMillis = data.maxWaitMs();
         List<Slot> slots = new ArrayList<>();
-        Set<NamedPartition> seen = new HashSet<>();
+        Map<NamedPartition, Integer> slotIndexes = new HashMap<>();
+        Optional<String> rack =
+                request.version() >= FOLLOWER_FETCH_VERSION ? Optional.of(data.rackId()) : Optional.empty();
         for (FetchTopic topic : data.topics()) {
             String name = byId ? routing.topicName(topic.topicId()) : topic.topic();
             FetchableTopicResponse results =
@@ -69,38 +76,49 @@ final class FetchHandler {
                         .setPartitionIndex(partition.partition())
                         .setHighWatermark(-1)
                         .setRecords(MemoryRecords.EMPTY);
-                results.partitions().add(result);
                 if (fromReplica || (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC))) {
-                    result.setErrorCode(
-                            (fromReplica ? Errors.CLUSTER_AUTHORIZATION_FAILED : Errors.UNKNOWN_TOPIC_ID).code());
+                    Errors error = fromReplica ? Errors.CLUSTER_AUTHORIZATION_FAILED : Errors.UNKNOWN_TOPIC_ID;
+                    results.partitions().add(result.setErrorCode(error.code()));
                     waitMillis = 0;
-                } else {
-                    Source source = new Source(name, partition.partition(), partition.currentLeaderEpoch());
-                    if (!seen.add(new NamedPartition(name, partition.partition()))) {
-                        waitMillis = 0; // Each repetition would wait at the partition, and then read the same records.
-                    }
-                    slots.add(new Slot(
-                            new Position(source, partition.fetchOffset(), partition.partitionMaxBytes()), result));
+                    continue;
+                }
+                Source source = new Source(name, partition.partition(), partition.currentLeaderEpoch());
+                Position position = new Position(source, partition.fetchOffset(), partition.partitionMaxBytes(), rack);
+                Integer earlier =
+                        slotIndexes.putIfAbsent(new NamedPartition(name, partition.partition()), slots.size());
+                if (earlier == null) {
+                    results.partitions().add(result);
+                    slots.add(new Slot(position, result, readCommitted));
+                } else { // As in Kafka, the last entry for a partition applies.
+                    slots.set(earlier, new Slot(position, slots.get(earlier).result(), readCommitted));
                 }
             }
         }
-        return read(slots, data, waitMillis, request)
-                .thenCompose(fetched -> awaitLeader(slots, fetched).thenApply(waited -> {
-                    Set<Integer> leaders = new HashSet<>();
-                    for (int i = 0; i < slots.size(); i++) {
-                        fill(slots.get(i), fetched.partitions().get(i), request.version(), leaders);
-                    }
-                    routing.nodes(leaders).forEach(node -> response.nodeEndpoints()
-                            .add(new FetchResponseData.NodeEndpoint()
-                                    .setNodeId(node.id())
-                                    .setHost(node.host())
-                                    .setPort(node.port())
-                                    .setRack(node.rack())));
-                    return response.setThrottleTimeMs(ThrottleTime.of(
-                            request.version() >= CLIENT_PAUSES_VERSION,
-                            fetched.throttleMillis(),
-                            api.quotaWaitMillis(request.reads())));
-                }));
+        response.responses().removeIf(topic -> topic.partitions().isEmpty());
+        return respond(slots, read(slots, data, waitMillis, request), response, request);
+    }
+
+    private CompletionStage<FetchResponseData> respond(
+            List<Slot> slots,
+            CompletionStage<LeaderReadApi.Fetched> read,
+            FetchResponseData response,
+            KafkaRequest request) {
+        return read.thenCompose(fetched -> awaitLeader(slots, fetched).thenApply(waited -> {
+            Set<Integer> leaders = new HashSet<>();
+            for (int i = 0; i < slots.size(); i++) {
+                fill(slots.get(i), fetched.partitions().get(i), request.version(), leaders);
+            }
+            routing.nodes(leaders).forEach(node -> response.nodeEndpoints()
+                    .add(new FetchResponseData.NodeEndpoint()
+                            .setNodeId(node.id())
+                            .setHost(node.host())
+                            .setPort(node.port())
+                            .setRack(node.rack())));
+            return response.setThrottleTimeMs(ThrottleTime.of(
+                    request.version() >= CLIENT_PAUSES_VERSION,
+                    fetched.throttleMillis(),
+                    api.quotaWaitMillis(request.reads())));
+        }));
     }
 
     /** Reports a failure of the whole fetch for each partition, because clients expect only session errors on top. */
@@ -140,11 +158,15 @@ final class FetchHandler {
             result.setHighWatermark(records.highWatermark())
                     .setLastStableOffset(records.lastStableOffset())
                     .setLogStartOffset(records.logStartOffset())
-                    .setAbortedTransactions(records.aborted().stream()
-                            .map(it -> new FetchResponseData.AbortedTransaction()
-                                    .setProducerId(it.producerId())
-                                    .setFirstOffset(it.firstOffset()))
-                            .toList())
+                    .setPreferredReadReplica(records.preferredReplica().orElse(-1))
+                    .setAbortedTransactions(
+                            !slot.readCommitted()
+                                    ? null
+                                    : records.aborted().stream()
+                                            .map(it -> new FetchResponseData.AbortedTransaction()
+                                                    .setProducerId(it.producerId())
+                                                    .setFirstOffset(it.firstOffset()))
+                                            .toList())
                     .setRecords(new RecordChunks(records.batches().stream()
                             .map(chunk -> ByteBuffer.wrap(chunk.unsafeArray(), chunk.unsafeOffset(), chunk.size()))
                             .toList()));
@@ -153,6 +175,9 @@ final class FetchHandler {
         Source source = slot.position().source();
         Errors code = routing.readError(error, source);
         result.setErrorCode(code.code());
+        if (code != Errors.UNKNOWN_TOPIC_OR_PARTITION && code != Errors.TOPIC_AUTHORIZATION_FAILED) {
+            result.setAbortedTransactions(null); // as in Kafka
+        }
         if (version >= LEADER_HINT_VERSION
                 && (code == Errors.NOT_LEADER_OR_FOLLOWER || code == Errors.FENCED_LEADER_EPOCH)
                 && error instanceof ApiError.NoLeader) {

@@ -271,14 +271,17 @@ final class MetadataHandler {
      */
     private static MetadataResponsePartition partition(MetadataApi.PartitionInfo partition, Set<Integer> alive) {
         Optional<CurrentLeader> leader = partition.leader();
+        List<Integer> inSync = leader.map(CurrentLeader::inSync).orElse(List.of());
         return new MetadataResponsePartition()
                 .setErrorCode((leader.isPresent() ? Errors.NONE : Errors.LEADER_NOT_AVAILABLE).code())
                 .setPartitionIndex(partition.partition())
                 .setLeaderId(leader.map(CurrentLeader::broker).orElse(-1))
                 .setLeaderEpoch(leader.map(CurrentLeader::epoch).orElse(-1))
                 .setReplicaNodes(partition.replicas())
-                .setIsrNodes(
-                        partition.replicas().stream().filter(alive::contains).toList())
+                .setIsrNodes(partition.replicas().stream()
+                        .filter(inSync::contains)
+                        .filter(alive::contains)
+                        .toList())
                 .setOfflineReplicas(partition.replicas().stream()
                         .filter(id -> !alive.contains(id))
                         .toList());

@@ -23,6 +23,7 @@ import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData.
 import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData.OffsetForLeaderTopicResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -59,11 +60,19 @@ final class OffsetLookupHandler {
     CompletionStage<ListOffsetsResponseData> listOffsets(ListOffsetsRequestData data, KafkaRequest request) {
         ListOffsetsResponseData response = new ListOffsetsResponseData();
         Set<NamedPartition> seen = new HashSet<>();
+        Map<NamedPartition, Integer> counts = new HashMap<>();
+        data.topics().forEach(topic -> topic.partitions()
+                .forEach(partition ->
+                        counts.merge(new NamedPartition(topic.name(), partition.partitionIndex()), 1, Integer::sum)));
         List<Slot> slots = new ArrayList<>();
         for (ListOffsetsTopic topic : data.topics()) {
             ListOffsetsTopicResponse results = new ListOffsetsTopicResponse().setName(topic.name());
             response.topics().add(results);
             for (ListOffsetsPartition partition : topic.partitions()) {
+                NamedPartition named = new NamedPartition(topic.name(), partition.partitionIndex());
+                if (!seen.add(named)) {
+                    continue;
+                }
                 ListOffsetsPartitionResponse result =
                         new ListOffsetsPartitionResponse().setPartitionIndex(partition.partitionIndex());
                 results.partitions().add(result);
@@ -72,7 +81,7 @@ final class OffsetLookupHandler {
                         : SPECIAL_TIMESTAMPS.get(partition.timestamp());
                 if (search == null || request.version() < search.sinceVersion()) {
                     result.setErrorCode(Errors.UNSUPPORTED_VERSION.code());
-                } else if (!seen.add(new NamedPartition(topic.name(), partition.partitionIndex()))) {
+                } else if (counts.getOrDefault(named, 0) > 1) {
                     result.setErrorCode(Errors.INVALID_REQUEST.code());
                 } else {
                     Source source =

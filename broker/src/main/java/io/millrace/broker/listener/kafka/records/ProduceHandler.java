@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka.records;
 
+import io.millrace.broker.api.fetch.LeaderReadApi;
 import io.millrace.broker.api.metadata.MetadataApi;
 import io.millrace.broker.api.produce.ProduceApi;
 import io.millrace.broker.api.produce.ProduceValidator;
@@ -9,7 +10,9 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CorruptRecordBatchException;
+import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData;
 import io.millrace.shaded.kafka.common.message.ProduceRequestData.PartitionProduceData;
@@ -39,16 +42,23 @@ import org.jspecify.annotations.Nullable;
 final class ProduceHandler {
     private static final int STORAGE_ERROR_VERSION = 4;
     private static final int CLIENT_PAUSES_VERSION = 6;
+    private static final int ZSTD_VERSION = 7;
     private static final int LEADER_HINT_VERSION = 10;
     private static final int ADDS_PARTITION_VERSION = 12;
     private static final int TOPIC_IDS_VERSION = 13;
     private static final long NO_OFFSET = -1;
 
+    /** The errors with which Kafka reports the log start offset. It also does so with errors of single records. */
+    private static final Set<Errors> REJECTED_BY_LOG =
+            Set.of(Errors.OUT_OF_ORDER_SEQUENCE_NUMBER, Errors.INVALID_PRODUCER_EPOCH);
+
     private final ProduceApi api;
+    private final LeaderReadApi reads;
     private final PartitionRouting routing;
 
-    ProduceHandler(ProduceApi api, PartitionRouting routing) {
+    ProduceHandler(ProduceApi api, LeaderReadApi reads, PartitionRouting routing) {
         this.api = api;
+        this.reads = reads;
         this.routing = routing;
     }
 
@@ -56,7 +66,8 @@ final class ProduceHandler {
         if (!request.isAbandoned()) { // The requests that outlive their client share one limit.
             request.writes().startRequest();
         }
-        RequestContext caller = request.context(data.timeoutMs());
+        // With acks=0, the client does not retry, so the request waits for its quota as long as possible.
+        RequestContext caller = request.context(data.acks() == 0 ? Integer.MAX_VALUE : data.timeoutMs());
         Optional<TransactionalWrite> transaction = Optional.ofNullable(data.transactionalId())
                 .filter(id -> !id.isEmpty())
                 .map(id -> new TransactionalWrite(id, request.version() >= ADDS_PARTITION_VERSION));
@@ -75,23 +86,26 @@ final class ProduceHandler {
                         .setBaseOffset(NO_OFFSET);
                 results.partitionResponses().add(result);
                 boolean transactional = isTransactional(partition.records());
-                if (data.acks() < -1 || data.acks() > 1) {
-                    result.setErrorCode(Errors.INVALID_REQUIRED_ACKS.code());
-                } else if (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
+                Bytes batches = batches(partition.records());
+                Errors refusal = refusal(batches, data.acks(), request.version());
+                if (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
                     result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
                     request.writes().onBatchRefused();
+                } else if (refusal != Errors.NONE) {
+                    result.setErrorCode(refusal.code());
                 } else if (transactional && transaction.isEmpty()) {
                     result.setErrorCode(Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code());
                 } else {
                     writes.add(api.produceAsLeader(
                                     name,
                                     partition.index(),
-                                    batches(partition.records()),
+                                    batches,
                                     caller,
                                     request.writes(),
                                     transaction.filter(named -> transactional))
                             .thenAccept(written -> {
                                 result.setBaseOffset(baseOffset(written.response()))
+                                        .setLogStartOffset(reads.logStartOffset(name, result.index()))
                                         .setLogAppendTimeMs(written.logAppendTimeMillis());
                                 waitedMillis.accumulateAndGet(written.response().getThrottleMillis(), Math::max);
                             })
@@ -103,16 +117,35 @@ final class ProduceHandler {
         }
         boolean acknowledged = data.acks() != 0;
         return CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> {
-                    if (!acknowledged) {
-                        omitResponse(response, request);
-                    }
-                    addLeaderEndpoints(response);
-                    return response.setThrottleTimeMs(ThrottleTime.of(
-                            request.version() >= CLIENT_PAUSES_VERSION,
-                            waitedMillis.get(),
-                            api.quotaWaitMillis(caller)));
-                });
+                .thenApply(done -> complete(response, acknowledged, waitedMillis.get(), request));
+    }
+
+    private ProduceResponseData complete(
+            ProduceResponseData response, boolean acknowledged, int waitedMillis, KafkaRequest request) {
+        if (!acknowledged) {
+            omitResponse(response, request);
+        }
+        addLeaderEndpoints(response);
+        return response.setThrottleTimeMs(ThrottleTime.of(
+                request.version() >= CLIENT_PAUSES_VERSION, waitedMillis, api.quotaWaitMillis(request.context())));
+    }
+
+    /** Applies the rules that only Kafka's protocol has. */
+    private static Errors refusal(Bytes batches, int acks, int version) {
+        if (acks < -1 || acks > 1) {
+            return Errors.INVALID_REQUIRED_ACKS;
+        }
+        try {
+            RecordBatch batch = RecordBatch.at(batches, 0);
+            if (version < ZSTD_VERSION && batch.compression() == Compression.ZSTD) {
+                return Errors.UNSUPPORTED_COMPRESSION_TYPE;
+            }
+            return batch.sizeInBytes() < batches.size() || batch.baseOffset() != 0
+                    ? Errors.INVALID_RECORD
+                    : Errors.NONE;
+        } catch (CorruptRecordBatchException e) {
+            return Errors.NONE; // The validator reports it with details.
+        }
     }
 
     /**
@@ -164,6 +197,9 @@ final class ProduceHandler {
             addRecordErrors(result, invalid, request);
         }
 
+        if (REJECTED_BY_LOG.contains(code) || !result.recordErrors().isEmpty()) {
+            result.setLogStartOffset(reads.logStartOffset(topic, result.index()));
+        }
         if (code != Errors.NOT_LEADER_OR_FOLLOWER) {
             return CompletableFuture.completedFuture(null);
         }

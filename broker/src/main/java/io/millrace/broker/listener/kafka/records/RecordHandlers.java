@@ -18,7 +18,7 @@ public final class RecordHandlers {
     public static void register(KafkaHandlers handlers, Apis apis) {
         PartitionRouting routing = new PartitionRouting(apis.metadata(), new TopicIds(apis.clusterId()));
         MetadataHandler metadata = new MetadataHandler(apis, routing);
-        ProduceHandler produce = new ProduceHandler(apis.produce(), routing);
+        ProduceHandler produce = new ProduceHandler(apis.produce(), apis.leaderReads(), routing);
         FetchHandler fetch = new FetchHandler(apis.leaderReads(), routing);
         OffsetLookupHandler offsets = new OffsetLookupHandler(apis.leaderReads(), routing);
         handlers.add(ApiKeys.METADATA, 0, 13, MetadataRequestData.class, metadata::metadata);

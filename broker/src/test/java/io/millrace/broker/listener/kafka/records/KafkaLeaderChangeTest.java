@@ -14,6 +14,7 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.produce;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.TestBroker;
+import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.AdminServiceGrpc;
@@ -27,6 +28,7 @@ import io.millrace.shaded.kafka.common.message.OffsetForLeaderEpochResponseData;
 import io.millrace.shaded.kafka.common.message.ProduceResponseData;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -39,6 +41,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -53,7 +56,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests what Kafka clients see when leaders change, with three brokers in this JVM. */
+/** Tests what Kafka clients see when leaders and followers change, with three brokers in this JVM. */
 @Tag("slow")
 @Timeout(180)
 class KafkaLeaderChangeTest {
@@ -75,6 +78,8 @@ class KafkaLeaderChangeTest {
                             .map(port -> "127.0.0.1:" + port)
                             .collect(Collectors.joining(",")));
             settings.put("millrace.cluster.metadata-voters", "1,2,3");
+            settings.put("millrace.raft.quiesce-after", "1s");
+            settings.put("millrace.rack", "rack-" + (i + 1));
             BROKERS.add(TestBroker.startUnready(TestBroker.settings(directory.resolve("broker-" + i), settings)));
         }
         for (TestBroker broker : BROKERS) {
@@ -102,7 +107,7 @@ class KafkaLeaderChangeTest {
         return new KafkaTestClient(BROKERS.get(brokerId - 1).clientPort());
     }
 
-    /** Waits until all brokers name the same leader in an epoch after this one. */
+    /** Waits until all brokers name the same leader in an epoch after this one, and all replicas are in sync. */
     private static MetadataResponsePartition awaitLeader(String topic, int afterEpoch) throws IOException {
         try (KafkaTestClient one = connect(1);
                 KafkaTestClient two = connect(2);
@@ -111,6 +116,7 @@ class KafkaLeaderChangeTest {
                 List<MetadataResponsePartition> seen = describe(one, topic).partitions();
                 if (!seen.isEmpty()
                         && seen.get(0).leaderEpoch() > afterEpoch
+                        && seen.get(0).isrNodes().size() == 3
                         && seen.equals(describe(two, topic).partitions())
                         && seen.equals(describe(three, topic).partitions())) {
                     return seen.get(0);
@@ -215,5 +221,149 @@ class KafkaLeaderChangeTest {
         for (int i = 0; i < sent.size(); i++) {
             assertThat(sent.get(i).get().offset()).isEqualTo(i);
         }
+    }
+
+    @Test
+    void followerInTheClientsRackServesFetches() throws Exception {
+        String topic = createTopic(BROKERS.get(0), 1, 3, Map.of());
+        int leaderId = awaitLeader(topic, 0).leaderId();
+        int followerId = leaderId % 3 + 1;
+        try (KafkaTestClient leader = connect(leaderId);
+                KafkaTestClient follower = connect(followerId)) {
+            FetchRequestData poll =
+                    fetch(topic, at(0, 0)).setRackId("rack-" + followerId).setMaxWaitMs(600_000);
+            var waiting = follower.send(poll, 11);
+            leader.call(produce(topic, 0, batch("a")), 12, ProduceResponseData.class);
+            assertThat(batches(partitions(follower.receive(waiting, FetchResponseData.class))
+                            .get(0)))
+                    .hasSize(1);
+            assertThat(read(follower, poll, 10).errorCode()).isEqualTo(Errors.NOT_LEADER_OR_FOLLOWER.code());
+
+            assertThat(read(leader, poll, 11))
+                    .matches(result -> result.preferredReadReplica() == followerId
+                            && batches(result).isEmpty());
+            for (String rack : List.of("", "unknown", "rack-" + leaderId)) {
+                assertThat(read(leader, poll.setRackId(rack), 11))
+                        .matches(result -> result.preferredReadReplica() == -1
+                                && batches(result).size() == 1);
+            }
+            for (KafkaTestClient client : List.of(leader, follower)) {
+                assertThat(read(client, fetch(topic, at(0, 2)).setRackId("rack-" + followerId), 11)
+                                .errorCode())
+                        .isEqualTo(Errors.OFFSET_OUT_OF_RANGE.code());
+            }
+            for (int end = 2; end < 50; end++) { // The follower learns of each commit after the producer does.
+                leader.call(produce(topic, 0, batch("a")), 12, ProduceResponseData.class);
+                assertThat(read(follower, fetch(topic, at(0, end)), 11).errorCode())
+                        .isZero();
+            }
+        }
+    }
+
+    @Test
+    void consumerReadsFromItsRackUntilTheFollowerFallsBehind() throws Exception {
+        String idle = createTopic(BROKERS.get(0), 6, 3, Map.of());
+        try (KafkaTestClient client = connect(1)) {
+            assertThat(describe(client, idle).partitions())
+                    .allMatch(one -> one.leaderId() < 0 || one.isrNodes().size() == 3);
+        }
+        String topic = createTopic(BROKERS.get(0), 1, 3, Map.of());
+        int leader = awaitLeader(topic, 0).leaderId();
+        int follower = leader % 3 + 1;
+        Properties properties =
+                KafkaTestClient.properties(BROKERS.get(leader - 1).clientPort());
+        properties.putAll(Map.of(
+                "client.rack",
+                "rack-" + follower,
+                "isolation.level",
+                "read_committed",
+                "transactional.id",
+                topic,
+                "auto.offset.reset",
+                "none",
+                "fetch.max.wait.ms",
+                "50"));
+        try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer());
+                var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer())) {
+            producer.initTransactions();
+            consumer.assign(List.of(new TopicPartition(topic, 0)));
+            consumer.seek(new TopicPartition(topic, 0), 0);
+            double bytesBefore = followerFetchBytes(follower);
+            assertReadsOnlyCommitted(topic, producer, consumer);
+            assertThat(followerFetchBytes(follower)).isGreaterThan(bytesBefore);
+
+            restartWithBrokenReplica(follower, topic);
+            assertReadsOnlyCommitted(topic, producer, consumer);
+        }
+
+        for (int broker = 1; broker <= 3; broker++) {
+            try (KafkaTestClient client = connect(broker)) {
+                // This includes quiesced partitions and those of the transaction coordinator.
+                while (!underReplicatedTopics(client).equals(List.of(topic))) {
+                    Thread.onSpinWait();
+                }
+                assertThat(describe(client, topic).partitions().get(0).isrNodes())
+                        .doesNotContain(follower);
+            }
+        }
+        try (KafkaTestClient client = connect(follower)) {
+            assertThat(read(client, fetch(topic, at(0, 0)), 11).errorCode())
+                    .isEqualTo(Errors.NOT_LEADER_OR_FOLLOWER.code());
+        }
+    }
+
+    private static void assertReadsOnlyCommitted(
+            String topic, KafkaProducer<String, String> producer, KafkaConsumer<String, String> consumer)
+            throws Exception {
+        producer.beginTransaction();
+        producer.send(new ProducerRecord<>(topic, "aborted")).get();
+        producer.abortTransaction();
+        producer.beginTransaction();
+        producer.send(new ProducerRecord<>(topic, "committed")).get();
+        producer.commitTransaction();
+        List<String> received = new ArrayList<>();
+        while (received.isEmpty()) {
+            consumer.poll(Duration.ofSeconds(1)).forEach(record -> received.add(record.value()));
+        }
+        assertThat(received).containsExactly("committed");
+    }
+
+    /** Puts a file where the replica's directory was, so that the broker runs but the replica cannot catch up. */
+    private static void restartWithBrokenReplica(int brokerId, String topic) throws Exception {
+        BrokerSettings settings = BROKERS.get(brokerId - 1).settings();
+        BROKERS.get(brokerId - 1).close();
+        try (Stream<Path> files = Files.walk(settings.dataDir())) {
+            Path log = files.filter(file -> file.toString().contains(topic))
+                    .findFirst()
+                    .orElseThrow();
+            Files.move(log, settings.dataDir().resolveSibling(topic));
+            Files.createFile(log);
+        }
+        BROKERS.set(brokerId - 1, TestBroker.startUnready(settings));
+        BROKERS.get(brokerId - 1).broker().whenReady().toCompletableFuture().get(120, TimeUnit.SECONDS);
+    }
+
+    private static double followerFetchBytes(int brokerId) throws Exception {
+        return BROKERS.get(brokerId - 1)
+                .http("/metrics")
+                .body()
+                .lines()
+                .filter(line -> line.startsWith("millrace_kafka_follower_fetch_bytes_total"))
+                .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+                .sum();
+    }
+
+    private static FetchResponseData.PartitionData read(KafkaTestClient client, FetchRequestData request, int version)
+            throws IOException {
+        return partitions(client.call(request, version, FetchResponseData.class))
+                .get(0);
+    }
+
+    private static List<String> underReplicatedTopics(KafkaTestClient client) throws IOException {
+        return client.call(new MetadataRequestData().setTopics(null), 13, MetadataResponseData.class).topics().stream()
+                .filter(topic -> topic.partitions().stream()
+                        .anyMatch(one -> !one.isrNodes().equals(one.replicaNodes())))
+                .map(MetadataResponseData.MetadataResponseTopic::name)
+                .toList();
     }
 }

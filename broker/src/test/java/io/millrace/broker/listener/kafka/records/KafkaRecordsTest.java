@@ -16,7 +16,6 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.produce;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.sequenced;
 import static io.millrace.broker.listener.kafka.records.RecordRequests.withTimestamps;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 import com.google.protobuf.ByteString;
 import io.millrace.broker.TestBroker;
@@ -71,6 +70,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -324,25 +324,18 @@ class KafkaRecordsTest {
     }
 
     @Test
-    void fetchOfThousandsOfPartitionsIsCapped() throws IOException {
-        String topic = topic(1);
-        write(topic, 0, batch("x".repeat(100_000)));
-
-        List<PartitionData> results =
-                read(fetch(topic, Stream.generate(() -> at(0, 0)).limit(3_000).toArray(FetchPartition[]::new)));
-
-        assertThat(results).hasSize(3_000).allMatch(result -> result.highWatermark() == 1);
+    void fetchOfManyPartitionsIsCapped() throws IOException {
+        String topic = topic(20);
+        for (int partition = 0; partition < 20; partition++) {
+            write(topic, partition, batch("x".repeat(500_000)));
+        }
+        List<PartitionData> results = read(fetch(
+                topic, IntStream.range(0, 3_000).mapToObj(i -> at(i % 20, 0)).toArray(FetchPartition[]::new)));
+        assertThat(results).hasSize(20).allMatch(result -> result.highWatermark() == 1);
         assertThat(results.stream()
                         .mapToInt(result -> result.records().sizeInBytes())
                         .sum())
                 .isBetween(7 * MIB, 8 * MIB);
-    }
-
-    @Test
-    void fetchThatRepeatsAPartitionDoesNotWait() throws IOException {
-        FetchRequestData repeated = fetch(topic(1), at(0, 0), at(0, 0)).setMaxWaitMs(600_000);
-
-        assertTimeout(Duration.ofSeconds(30), () -> assertThat(read(repeated)).hasSize(2));
     }
 
     @Test
@@ -396,7 +389,7 @@ class KafkaRecordsTest {
                 .isEqualTo(Errors.FENCED_LEADER_EPOCH);
         assertThat(readError(fetch(topic, at(0, 0).setCurrentLeaderEpoch(epoch + 1))))
                 .isEqualTo(Errors.UNKNOWN_LEADER_EPOCH);
-        assertThat(client.call(fetch(topic, at(0, 0)).setSessionId(5), 12, FetchResponseData.class)
+        assertThat(client.call(fetch(topic, at(0, 0)).setSessionId(5).setSessionEpoch(1), 12, FetchResponseData.class)
                         .errorCode())
                 .isEqualTo(Errors.FETCH_SESSION_ID_NOT_FOUND.code());
         assertThat(partitions(client.call(fetch(topic, at(0, 0)).setMaxWaitMs(600_000), 13, FetchResponseData.class))
@@ -497,6 +490,35 @@ class KafkaRecordsTest {
         write(topic, 0, keyed(Bytes.utf8("value")));
 
         assertThat(batches(read(fetch(topic, at(0, 0))).get(0))).anyMatch(batch -> batch.recordCount() == 1);
+    }
+
+    @Test
+    void fetchPassesTheGapsOfAnImportOrARecovery() throws IOException {
+        String topic = topic(1);
+        for (long offset : new long[] {0, 1_000}) {
+            byte[] gap = edited(Arrays.copyOf(batch("a"), RecordBatch.HEADER_SIZE), bytes -> bytes.putLong(0, offset)
+                    .putInt(8, bytes.limit() - 12)
+                    .putInt(23, 999)
+                    .putInt(57, 0));
+            var unused = MessageServiceGrpc.newBlockingStub(broker.channel())
+                    .produce(ProduceRequest.newBuilder()
+                            .setTopic(topic)
+                            .setPartition(0)
+                            .setPreserveOffsets(true)
+                            .setRecordBatches(ByteString.copyFrom(gap))
+                            .build());
+        }
+        assertThat(batches(read(fetch(topic, at(0, 0)).setMaxWaitMs(10)).get(0)))
+                .anyMatch(gap -> gap.nextOffset() == 2_000);
+        try (KafkaTestClient consumer = new KafkaTestClient(broker.clientPort())) {
+            var waiting =
+                    consumer.send(fetch(topic, at(0, 0).setPartitionMaxBytes(1)).setMaxWaitMs(600_000), 11);
+            write(topic, 0, batch("a"));
+            assertThat(batches(partitions(consumer.receive(waiting, FetchResponseData.class))
+                            .get(0)))
+                    .extracting(RecordBatch::baseOffset)
+                    .containsExactly(2_000L);
+        }
     }
 
     private static byte[] keyed(@Nullable Bytes value) {

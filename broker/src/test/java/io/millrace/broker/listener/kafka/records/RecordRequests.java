@@ -42,7 +42,7 @@ import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
 /** Builders of the requests that this package's tests send. */
-final class RecordRequests {
+public final class RecordRequests {
     static final int MIB = 1 << 20;
 
     private RecordRequests() {}
@@ -84,7 +84,7 @@ final class RecordRequests {
     }
 
     /** Changes a batch and recomputes its checksum. */
-    static byte[] edited(byte[] batch, Consumer<ByteBuffer> edit) {
+    public static byte[] edited(byte[] batch, Consumer<ByteBuffer> edit) {
         ByteBuffer bytes = ByteBuffer.wrap(batch);
         edit.accept(bytes);
         CRC32C crc = new CRC32C();
