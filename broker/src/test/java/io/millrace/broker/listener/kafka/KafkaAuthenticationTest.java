@@ -136,6 +136,28 @@ class KafkaAuthenticationTest {
     }
 
     @Test
+    void invalidTokenGetsTheErrorChallengeAndNoSecondAttempt() throws Exception {
+        for (String next : List.of("\1", bearer("carol", 600))) {
+            try (KafkaTestClient client = connect()) {
+                var challenge = authenticate(client, "OAUTHBEARER", bearer("carol", -600));
+                assertThat(challenge.errorCode()).isZero();
+                assertThat(new String(challenge.authBytes(), UTF_8)).isEqualTo("{\"status\":\"invalid_token\"}");
+                assertThat(evaluate(client, next).errorCode()).isEqualTo(Errors.SASL_AUTHENTICATION_FAILED.code());
+                assertThat(client.isClosedByBroker()).isTrue();
+            }
+        }
+    }
+
+    @Test
+    void extensionsAreAccepted() throws Exception {
+        try (KafkaTestClient client = connect()) {
+            String message = bearer("carol", 600).replace("\1\1", "\1traceId=7\1\1");
+            assertThat(authenticate(client, "OAUTHBEARER", message).sessionLifetimeMs())
+                    .isPositive();
+        }
+    }
+
+    @Test
     void requestsAreCountedByApi() throws Exception {
         try (KafkaTestClient client = connect()) {
             authenticate(client, "PLAIN", "malformed");

@@ -18,7 +18,6 @@ final class SaslMechanisms {
     static final List<String> NAMES = List.of("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER");
 
     private static final Pattern PLAIN = Pattern.compile("([^\\x00]*)\\x00([^\\x00:]+)\\x00([^\\x00]+)");
-    private static final Pattern BEARER = Pattern.compile("\\x01auth=((?i:bearer) [^\\x01]+)\\x01");
 
     private SaslMechanisms() {}
 
@@ -30,7 +29,7 @@ final class SaslMechanisms {
             case "PLAIN" -> message -> plain(message, check);
             case "SCRAM-SHA-256" -> new ScramExchange(authenticator, ScramMechanism.SCRAM_SHA_256, client);
             case "SCRAM-SHA-512" -> new ScramExchange(authenticator, ScramMechanism.SCRAM_SHA_512, client);
-            case "OAUTHBEARER" -> message -> bearer(Gs2Message.parse(message), check);
+            case "OAUTHBEARER" -> new BearerExchange(check);
             default -> throw new IllegalArgumentException(name);
         };
     }
@@ -46,19 +45,5 @@ final class SaslMechanisms {
         byte[] credentials = (fields.group(2) + ":" + fields.group(3)).getBytes(StandardCharsets.UTF_8);
         return check.apply("Basic " + Base64.getEncoder().encodeToString(credentials))
                 .thenApply(session -> new SaslExchange.Step("", session));
-    }
-
-    /** RFC 7628. Extensions are ignored. An invalid token fails at once, without the RFC's error challenge. */
-    private static CompletionStage<SaslExchange.Step> bearer(
-            Gs2Message message, Function<String, CompletionStage<Session>> check) {
-        Matcher auth = BEARER.matcher(message.body());
-        if (!auth.find()) {
-            throw SaslExchange.invalid("the OAUTHBEARER message has no bearer token");
-        }
-        return check.apply(auth.group(1)).thenApply(session -> {
-            SaslExchange.requireOwnIdentity(
-                    message.authorizationId(), session.principal().name());
-            return new SaslExchange.Step("", session);
-        });
     }
 }
