@@ -302,7 +302,7 @@ await_exit() {
 
 # Directs the client to this quickstart. The user's own variables are meant for another cluster.
 export_connection() {
-  unset MILLRACE_TLS MILLRACE_TLS_{CA,CERT,KEY} MILLRACE_USER MILLRACE_{PASSWORD,TOKEN}{,_FILE}
+  unset MILLRACE_TLS MILLRACE_TLS_{CA,CERT,KEY} MILLRACE_USER MILLRACE_SASL_PLAINTEXT MILLRACE_{PASSWORD,TOKEN}{,_FILE}
   [ -z "$secure" ] || export_credentials MILLRACE
   MILLRACE_BOOTSTRAP="$(bootstrap)"
   export MILLRACE_BOOTSTRAP

@@ -128,6 +128,7 @@ public final class Broker implements AutoCloseable {
         FileDescriptors.ofProcess().adviceAtStart().ifPresent(LOG::info);
         MemoryLimit.ofProcess().warningAtStart().ifPresent(LOG::warn);
         ExposureCheck.check(settings);
+        ExposureCheck.warnings(settings).forEach(LOG::warn);
         BrokerTls.check(settings); // before the data directory is marked as secured
         DataDirectory directory = DataDirectory.open(settings);
         BrokerListeners listeners = null;

@@ -9,7 +9,6 @@ import io.millrace.broker.capacity.WorkBacklog;
 import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.ReplicationNetwork;
 import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.listener.grpc.GrpcServer;
 import io.millrace.broker.listener.kafka.KafkaProtocol;
@@ -30,7 +29,6 @@ import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.raft.transport.PeerConnections;
 import java.io.Closeable;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -70,8 +68,8 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
         }
     }
 
-    /** Opens the client port. A graceful shutdown closes it and drains the requests in flight. */
-    CompletionStage<InetSocketAddress> serveClients(
+    /** Opens the client ports. A graceful shutdown closes them and drains the requests in flight. */
+    CompletionStage<Void> serveClients(
             ActorSystem<?> system,
             LiveSettings live,
             Apis apis,
@@ -103,8 +101,7 @@ record BrokerListeners(PeerConnections peers, ClientListener clients, Connection
                 CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-client-requests", () -> clients.shutDown(
                                 ClusterRemoval.isShutdownReason(system) ? DRAIN_REMOVED : DRAIN)
                         .thenApply(closed -> Done.getInstance()));
-        HostPort address = live.get().clientListener().address();
-        return clients.bind(new InetSocketAddress(address.host(), address.port()), protocols);
+        return clients.bind(live.get().clientListener(), protocols);
     }
 
     void enforceRevocations(MetadataView metadata) {

@@ -60,6 +60,7 @@ import io.millrace.broker.security.quota.QuotaScheduler;
 import io.millrace.broker.security.quota.Quotas;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.Endpoint;
 import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.raft.transport.PeerRoute;
@@ -386,9 +387,12 @@ final class RequestServices {
     }
 
     /** Called from any thread. */
-    private Optional<String> clientAddressOf(int brokerId) {
-        return shared.metadata().current().broker(brokerId).map(broker -> broker.client()
-                .toString());
+    private Optional<String> clientAddressOf(int brokerId, String listener) {
+        return shared.metadata()
+                .current()
+                .broker(brokerId)
+                .flatMap(broker -> broker.endpoint(listener))
+                .map(Endpoint::toString);
     }
 
     /** Called from any thread. */

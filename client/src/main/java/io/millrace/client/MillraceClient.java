@@ -484,6 +484,7 @@ public final class MillraceClient implements AutoCloseable {
         private Tracing tracing = Tracing.NONE;
         private @Nullable TlsSettings tls;
         private @Nullable Credentials credentials;
+        private boolean plaintextCredentials;
 
         private Builder() {}
 
@@ -616,6 +617,17 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
+         * Allows {@link #credentials} without {@link #tls}, for a SASL_PLAINTEXT listener. The password or token is
+         * then sent unencrypted, so use this only on a trusted network.
+         *
+         * @return this builder
+         */
+        public Builder allowPlaintextCredentials() {
+            plaintextCredentials = true;
+            return this;
+        }
+
+        /**
          * Enables tracing for all producers and consumers of the client. By default, tracing is off.
          *
          * @param newTracing usually an {@link io.millrace.client.tracing.OpenTelemetryTracing}
@@ -634,6 +646,10 @@ public final class MillraceClient implements AutoCloseable {
          *     credentials without TLS
          */
         public MillraceClient build() {
+            if (tls == null && credentials != null && !plaintextCredentials) {
+                throw new IllegalArgumentException("credentials require TLS, because they would be sent in clear text;"
+                        + " also call tls() on the builder, or allowPlaintextCredentials() for SASL_PLAINTEXT");
+            }
             ClientSettings settings = new ClientSettings(
                     bootstrap,
                     timeout,

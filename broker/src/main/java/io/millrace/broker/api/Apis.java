@@ -141,7 +141,8 @@ public record Apis(
         ExceptionMapper errors = new ExceptionMapper(backend.errors());
         AccessControl access = backend.access();
         RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
-        LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId(), backend.suspected());
+        LeaderHints leaders = new LeaderHints(
+                backend.leaders(), settings.brokerId(), backend.suspected(), backend.topics()::uncheckedMetadata);
         ProduceApi produce = new ProduceApi(
                 access,
                 backend.quotas().produce(),

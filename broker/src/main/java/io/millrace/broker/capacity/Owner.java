@@ -16,8 +16,9 @@ public record Owner(String principal, boolean exempt) {
         exempt = exempt || principal.isEmpty();
     }
 
+    /** Returns the owner for a caller. The anonymous principal is a super user exactly if security is off. */
     public static Owner of(Principal principal, boolean superUser) {
-        return principal.equals(Principal.ANONYMOUS) ? NONE : new Owner(principal.toString(), superUser);
+        return superUser && principal.equals(Principal.ANONYMOUS) ? NONE : new Owner(principal.toString(), superUser);
     }
 
     /** Returns the principal whose fair share is charged, or an empty string if the owner is exempt. */

@@ -13,6 +13,7 @@ import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -91,18 +92,22 @@ public record BrokerSettings(
                 TopicSetting.MAX_MESSAGE_BYTES, (long) messageBytesMax);
     }
 
-    /** Returns the four addresses that the broker listens on. */
+    /** Returns the addresses that the broker listens on. */
     public List<ListenAddress> listenAddresses() {
         String host = cluster.bind().host().equals(cluster.address().host()) ? "cluster.host" : "cluster.bind-host";
         String port = cluster.bind().port() == cluster.address().port() ? "cluster.port" : "cluster.bind-port";
         String replicationPort = cluster.bindReplicationPort() == cluster.replicationPort()
                 ? "cluster.replication-port"
                 : "cluster.bind-replication-port";
-        return List.of(
+        List<ListenAddress> all = new ArrayList<>(List.of(
                 new ListenAddress(host, port, cluster.bind()),
                 new ListenAddress(host, replicationPort, cluster.replicationBind()),
                 new ListenAddress("client.host", "client.port", clientListener.address()),
-                new ListenAddress("http.host", "http.port", http.address()));
+                new ListenAddress("http.host", "http.port", http.address())));
+        clientListener
+                .named()
+                .forEach(one -> all.add(new ListenAddress(one.key("host"), one.key("port"), one.address())));
+        return List.copyOf(all);
     }
 
     /** An address that the broker listens on, with the keys of the settings (below {@code millrace}) that define it. */
@@ -233,7 +238,8 @@ public record BrokerSettings(
     /**
      * The settings of the client listeners.
      *
-     * @param advertised the address that is published to clients
+     * @param advertised the address that is published to the clients of the default listener
+     * @param named the other listeners, sorted by name; all listeners share the limits
      * @param pendingBytesMax the limit on the total size of requests in flight
      * @param connectionBytesMax the limit on the size of one connection's produce requests in flight
      * @param responseBytesMax the limit on the total size of buffered responses
@@ -241,6 +247,7 @@ public record BrokerSettings(
     public record ClientListener(
             HostPort address,
             HostPort advertised,
+            List<NamedListener> named,
             PortLimits limits,
             Duration requestTimeout,
             Duration requestTimeoutMax,

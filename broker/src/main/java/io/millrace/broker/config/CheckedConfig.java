@@ -2,11 +2,14 @@ package io.millrace.broker.config;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigObject;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiFunction;
 
@@ -27,6 +30,20 @@ final class CheckedConfig {
 
     List<String> problems() {
         return List.copyOf(problems);
+    }
+
+    /** Returns whether a setting is present. Only the settings of named listeners can be absent. */
+    boolean has(String key) {
+        return config.hasPathOrNull(key);
+    }
+
+    /** Returns the names of the sections within a section, sorted. */
+    List<String> sections(String key) {
+        return value(key, Config::getObject, ConfigFactory.empty().root()).entrySet().stream()
+                .filter(entry -> entry.getValue() instanceof ConfigObject)
+                .map(Map.Entry::getKey)
+                .sorted()
+                .toList();
     }
 
     boolean flag(String key) {

@@ -23,6 +23,20 @@ public final class ExposureCheck {
         }
     }
 
+    /** Returns a warning for each listener of a secure broker that has no TLS. */
+    public static List<String> warnings(BrokerSettings settings) {
+        return settings.clientListener().named().stream()
+                .filter(listener ->
+                        settings.security().enabled() && !listener.security().usesTls())
+                .map(listener ->
+                        "millrace." + listener.key("security-protocol") + " is " + listener.security() + ", so "
+                                + (listener.security().usesSasl()
+                                        ? "passwords, tokens and records are not encrypted"
+                                        : "records are not encrypted, and every client acts as User:ANONYMOUS")
+                                + ". Allow connections to " + listener.address() + " only from a trusted network")
+                .toList();
+    }
+
     /** Describes the settings that make the broker listen on an address other than loopback. */
     public static List<String> exposedHosts(BrokerSettings settings) {
         return settings.listenAddresses().stream()

@@ -1,5 +1,7 @@
 package io.millrace.broker.config;
 
+import io.millrace.controller.metadata.ListenerEndpoint;
+import io.millrace.protocol.security.ListenerSecurity;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -9,11 +11,12 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** The reader of the sections {@code cluster}, {@code client} and {@code http}: addresses, seeds and port limits. */
+/** The reader of the sections {@code cluster}, {@code client}, {@code listeners} and {@code http}. */
 final class NetworkSettingsReader {
     static final int BROKER_ID_MAX = 1_000_000;
 
     private static final int KIB = 1024;
+    private static final int LISTENERS_MAX = 16;
     private static final String HOST_RULE = "a host is an IP address or a name of letters, digits, hyphens and dots";
 
     private final CheckedConfig config;
@@ -135,7 +138,8 @@ final class NetworkSettingsReader {
                 section + (configured.isEmpty() ? ".host" : ".advertised-host"),
                 "is " + host + ", which other machines cannot connect to; set millrace." + section
                         + ".advertised-host to this machine's address");
-        int port = config.intBetween(section + ".advertised-port", 0, 65_535);
+        String portKey = section + ".advertised-port";
+        int port = config.has(portKey) ? config.intBetween(portKey, 0, 65_535) : 0;
         return new HostPort(host, port == 0 ? address.port() : port);
     }
 
@@ -162,6 +166,7 @@ final class NetworkSettingsReader {
         return new BrokerSettings.ClientListener(
                 address,
                 advertised("client", address),
+                namedListeners(address.host()),
                 clientPortLimits(requestBytesMax),
                 timeout,
                 timeoutMax,
@@ -171,6 +176,49 @@ final class NetworkSettingsReader {
                 responseBytes,
                 config.intBetween("client.pending-requests", 1, 10_000_000),
                 config.intBetween("client.routers", 1, 256));
+    }
+
+    private List<NamedListener> namedListeners(String defaultHost) {
+        List<String> names = config.sections("listeners");
+        config.check(
+                names.size() <= LISTENERS_MAX,
+                "listeners",
+                "has " + names.size() + " listeners, but may have at most " + LISTENERS_MAX);
+        return names.stream()
+                .filter(name -> name.matches(NamedListener.NAME_PATTERN)) // SettingsLoader reports the others
+                .map(name -> namedListener(name, defaultHost))
+                .toList();
+    }
+
+    private NamedListener namedListener(String name, String defaultHost) {
+        String section = "listeners." + name;
+        config.check(
+                !name.equals(ListenerEndpoint.DEFAULT),
+                section,
+                "has the name of the listener in millrace.client; configure it there, or choose another name");
+        String host = host(section + ".host");
+        String portKey = section + ".port";
+        config.check(config.has(portKey), portKey, "is required; give each listener a port of its own");
+        HostPort address = new HostPort(
+                host.isEmpty() ? defaultHost : host, config.has(portKey) ? config.intBetween(portKey, 1, 65_535) : 1);
+        return new NamedListener(name, address, advertised(section, address), security(section + ".security-protocol"));
+    }
+
+    private ListenerSecurity security(String key) {
+        boolean secure = config.flag("security.enabled");
+        ListenerSecurity security = secure ? ListenerSecurity.SASL_SSL : ListenerSecurity.PLAINTEXT;
+        String text = config.has(key) ? config.string(key) : security.name();
+        try {
+            security = ListenerSecurity.valueOf(text.toUpperCase(Locale.ROOT));
+        } catch (IllegalArgumentException e) {
+            config.problem(key, "is '" + text + "', but must be one of " + List.of(ListenerSecurity.values()));
+        }
+        config.check(
+                secure || security == ListenerSecurity.PLAINTEXT,
+                key,
+                "is " + security + ", which requires millrace.security.enabled; run `millrace security init` and use"
+                        + " the settings that it writes, or choose PLAINTEXT");
+        return security;
     }
 
     private BrokerSettings.PortLimits clientPortLimits(int requestBytesMax) {
@@ -216,7 +264,7 @@ final class NetworkSettingsReader {
                         listen.address().port() == 1 || !listen.address().overlaps(earlier.address()),
                         listen.portKey(),
                         "is " + listen.address().port() + ", which millrace." + earlier.portKey()
-                                + " already uses; a broker needs four different ports");
+                                + " already uses; choose a different port");
             }
         }
     }
@@ -229,7 +277,7 @@ final class NetworkSettingsReader {
 
     /** Returns a host setting, which may be empty, without the brackets of an IPv6 address. */
     private String host(String key) {
-        String text = config.string(key);
+        String text = config.has(key) ? config.string(key) : "";
         Optional<String> host = HostPort.parseHost(text);
         config.check(
                 text.isEmpty() || host.isPresent(), key, "is '" + text + "', which is not a valid host; " + HOST_RULE);

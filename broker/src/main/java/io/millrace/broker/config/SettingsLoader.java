@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** The loader that merges the sources of settings, and rejects unknown keys and unreadable files. */
@@ -31,6 +32,14 @@ public final class SettingsLoader {
     private static final String ROOT = "millrace";
     private static final String INITIAL_USERS = "millrace.security.initial-users";
     private static final String ENVIRONMENT_PREFIX = "MILLRACE_";
+
+    private static final String LISTENERS = "millrace.listeners";
+    private static final List<String> LISTENER_SETTINGS =
+            List.of("host", "port", "advertised-host", "advertised-port", "security-protocol");
+    /** A setting of a named listener. It also matches a variable, in lower case and with hyphens for underscores. */
+    private static final Pattern LISTENER_SETTING =
+            Pattern.compile("millrace[.-]listeners[.-](.+?)[.-](" + String.join("|", LISTENER_SETTINGS) + ")");
+
     /** The prefixes of origin descriptions. They are followed by the variable name or the key. */
     static final String ORIGIN_ENVIRONMENT = "environment variable ";
 
@@ -38,7 +47,7 @@ public final class SettingsLoader {
     /** Variables with the Millrace prefix that belong to the launcher ({@code bin/millrace}) or the client. */
     private static final Pattern NOT_A_SETTING =
             Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*"
-                    + "|TLS(_CA|_CERT|_KEY)?|USER|(PASSWORD|TOKEN)(_FILE)?)");
+                    + "|TLS(_CA|_CERT|_KEY)?|SASL_PLAINTEXT|USER|(PASSWORD|TOKEN)(_FILE)?)");
 
     /** Settings of earlier versions, with the action that the operator must take. */
     private static final Map<String, String> REMOVED = Map.of(
@@ -176,10 +185,10 @@ public final class SettingsLoader {
     }
 
     private void checkBelow(String key, ConfigValue value) {
-        if (known.containsKey(key)) {
+        if (isKnown(key)) {
             return; // SettingsReader checks the type.
         }
-        boolean isSection = known.keySet().stream().anyMatch(k -> k.startsWith(key + "."));
+        boolean isSection = key.equals(LISTENERS) || known.keySet().stream().anyMatch(k -> k.startsWith(key + "."));
         if (value.valueType() == ConfigValueType.OBJECT && (isSection || hasEntries(value))) {
             ((com.typesafe.config.ConfigObject) value)
                     .forEach((name, child) ->
@@ -189,6 +198,17 @@ public final class SettingsLoader {
         } else {
             problems.add(unknown(key, value.origin().description()));
         }
+    }
+
+    private boolean isKnown(String key) {
+        return known.containsKey(key) || listenerKey(key).equals(Optional.of(key));
+    }
+
+    private static Optional<String> listenerKey(String text) {
+        Matcher parts = LISTENER_SETTING.matcher(text);
+        return parts.matches() && parts.group(1).matches(NamedListener.NAME_PATTERN)
+                ? Optional.of(LISTENERS + "." + parts.group(1) + "." + parts.group(2))
+                : Optional.empty();
     }
 
     private static boolean hasEntries(ConfigValue value) {
@@ -206,7 +226,8 @@ public final class SettingsLoader {
                 continue;
             }
             String origin = ORIGIN_ENVIRONMENT + variable;
-            String key = keyOf.get(variable);
+            String key = listenerKey(variable.toLowerCase(Locale.ROOT).replace('_', '-'))
+                    .orElse(keyOf.get(variable));
             if (key == null) {
                 problems.add(REMOVED.keySet().stream()
                         .filter(removed -> variableOf(removed).equals(variable))
@@ -226,7 +247,7 @@ public final class SettingsLoader {
             String key = entry.getKey();
             String origin = ORIGIN_COMMAND_LINE + key;
             boolean isMillrace = key.equals(ROOT) || key.startsWith(ROOT + ".");
-            if (isMillrace ? !known.containsKey(key) : !isLibraryKey(key)) {
+            if (isMillrace ? !isKnown(key) : !isLibraryKey(key)) {
                 problems.add(unknown(key, origin));
             } else {
                 config = config.withValue(key, parse(key, entry.getValue(), origin));
@@ -284,6 +305,10 @@ public final class SettingsLoader {
     }
 
     private static String didYouMean(String unknownKey, Iterable<String> candidates) {
+        if (variableOf(unknownKey).startsWith(variableOf(LISTENERS))) {
+            return ": " + LISTENERS + ".NAME has the settings " + String.join(", ", LISTENER_SETTINGS)
+                    + ". NAME has up to 32 of a-z, 0-9 and -, and starts with a letter";
+        }
         // The most common errors are a missing or wrong section, and then typos.
         String lastPart = unknownKey.substring(unknownKey.lastIndexOf('.') + 1);
         TreeSet<String> sameName = new TreeSet<>();

@@ -22,6 +22,7 @@ public final class PartitionCall {
     private final PartitionRequest request;
     private final long deadlineMillis;
     private final OptionalInt requiredLeader;
+    private final String clientListener;
     private final ActorRef<RequestRouter.Command> router;
     private final CompletableFuture<PartitionReply> response = new CompletableFuture<>();
     private volatile boolean cancelled;
@@ -31,6 +32,7 @@ public final class PartitionCall {
             PartitionRequest request,
             long deadlineMillis,
             OptionalInt requiredLeader,
+            String clientListener,
             ActorRef<RequestRouter.Command> router,
             Executor executor) {
         this.executor = executor;
@@ -38,6 +40,7 @@ public final class PartitionCall {
         this.request = request;
         this.deadlineMillis = deadlineMillis;
         this.requiredLeader = requiredLeader;
+        this.clientListener = clientListener;
         this.router = router;
     }
 
@@ -86,6 +89,10 @@ public final class PartitionCall {
     /** Returns the only broker that may serve the call, or empty if the call follows the leader. */
     OptionalInt requiredLeader() {
         return requiredLeader;
+    }
+
+    String clientListener() {
+        return clientListener;
     }
 
     boolean isCancelled() {

@@ -27,6 +27,9 @@ public final class PartitionGateway {
     private final Executor executor;
 
     private final Supplier<Owner> payer;
+    /** The client listener whose addresses errors contain, or an empty string for no addresses. */
+    private final String clientListener;
+
     private final Capacity pendingBytes;
     /**
      * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
@@ -74,13 +77,15 @@ public final class PartitionGateway {
         this.listener = listener;
         this.tracer = tracer;
         this.executor = executor;
+        this.clientListener = "";
         this.payer = () -> ownerOf(Tenant.current(), isSuperUser);
         this.pendingBytes = new Capacity("pending_bytes", pendingBytesMax);
         this.pendingFetches = new Capacity("pending_fetches", pendingRequestsMax::getAsInt);
         this.pendingOthers = new Capacity("pending_requests", pendingRequestsMax::getAsInt);
     }
 
-    private PartitionGateway(PartitionGateway shared, Owner owner) {
+    private PartitionGateway(PartitionGateway shared, Owner owner, String clientListener) {
+        this.clientListener = clientListener;
         this.routers = shared.routers;
         this.clockMillis = shared.clockMillis;
         this.pendingBytesMax = shared.pendingBytesMax;
@@ -109,7 +114,12 @@ public final class PartitionGateway {
 
     /** Returns a view whose requests count against a principal's fair share of the limits. */
     public PartitionGateway as(Owner principal) {
-        return new PartitionGateway(this, principal);
+        return as(principal, clientListener);
+    }
+
+    /** Like {@link #as(Owner)}, and NO_LEADER errors have the leader's address on the named client listener. */
+    public PartitionGateway as(Owner principal, String listenerName) {
+        return new PartitionGateway(this, principal, listenerName);
     }
 
     public List<Capacity> capacities() {
@@ -148,7 +158,8 @@ public final class PartitionGateway {
             PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
         ActorRef<RequestRouter.Command> router =
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
-        PartitionCall call = new PartitionCall(target, request, deadlineMillis, requiredLeader, router, executor);
+        PartitionCall call =
+                new PartitionCall(target, request, deadlineMillis, requiredLeader, clientListener, router, executor);
         int size = request.sizeBytes();
         Owner owner = payer();
         Capacity pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;

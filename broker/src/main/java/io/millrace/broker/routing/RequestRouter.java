@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.IntFunction;
+import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -117,7 +117,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private final TimerScheduler<Command> timers;
     private final LeaderView view;
     private final LocalReplicas localReplicas;
-    private final IntFunction<Optional<String>> clientAddressOf;
+    private final BiFunction<Integer, String, Optional<String>> clientAddressOf;
     private final LongSupplier clockMillis;
     private final ActorRef<PartitionReply> replies;
 
@@ -135,14 +135,14 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
      * Creates the behavior.
      *
      * @param localReplicas serves the reads that need no leader
-     * @param clientAddressOf returns a broker's client address as host:port
+     * @param clientAddressOf returns a broker's address on a listener as host:port
      * @param clockMillis a monotonic clock
      */
     public static Behavior<Command> create(
             LeaderView view,
             ActorRef<LeaderDirectory.Command> directory,
             LocalReplicas localReplicas,
-            IntFunction<Optional<String>> clientAddressOf,
+            BiFunction<Integer, String, Optional<String>> clientAddressOf,
             LongSupplier clockMillis) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers ->
                 new RequestRouter(context, timers, view, directory, localReplicas, clientAddressOf, clockMillis)));
@@ -154,7 +154,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             LeaderView view,
             ActorRef<LeaderDirectory.Command> directory,
             LocalReplicas localReplicas,
-            IntFunction<Optional<String>> clientAddressOf,
+            BiFunction<Integer, String, Optional<String>> clientAddressOf,
             LongSupplier clockMillis) {
         super(context);
         this.timers = timers;
@@ -192,7 +192,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             return this;
         }
         if (lacksRequiredLeader(call)) {
-            call.fail(noLeader(call.target()));
+            call.fail(noLeader(call));
             return this;
         }
         Pending request = new Pending(++lastId, call);
@@ -317,7 +317,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                 }
             }
             if (request.sentTo == null && lacksRequiredLeader(request.call)) {
-                fail(request, noLeader(request.call.target()));
+                fail(request, noLeader(request.call));
             }
         }
         sendWaiting(message.partition());
@@ -377,7 +377,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private ApiError unavailable(Pending request) {
         PartitionTarget target = request.call.target();
         return request.problem == null
-                ? noLeader(target)
+                ? noLeader(request.call)
                 : new ApiError.ReplicaFailed(target.topic(), target.partition(), request.problem);
     }
 
@@ -388,9 +388,11 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                         .isEmpty();
     }
 
-    private ApiError noLeader(PartitionTarget target) {
+    private ApiError noLeader(PartitionCall call) {
+        PartitionTarget target = call.target();
         OptionalInt leader = view.leaderOf(target.key()).map(Leader::broker).orElse(OptionalInt.empty());
-        Optional<String> address = leader.isPresent() ? clientAddressOf.apply(leader.getAsInt()) : Optional.empty();
+        Optional<String> address =
+                leader.isPresent() ? clientAddressOf.apply(leader.getAsInt(), call.clientListener()) : Optional.empty();
         return new ApiError.NoLeader(target.topic(), target.partition(), leader, address);
     }
 

@@ -7,24 +7,31 @@ import java.util.OptionalLong;
 /** The result of authentication: an identity that stays valid until its credentials expire or change. Thread-safe. */
 public interface Session {
     /** The session of every caller of a broker without security. It never expires. */
-    Session ANONYMOUS = new Session() {
-        @Override
-        public Principal principal() {
-            return Principal.ANONYMOUS;
-        }
+    Session ANONYMOUS = anonymous("none");
 
-        @Override
-        public String mechanism() {
-            return "none";
-        }
+    /** The session on a PLAINTEXT listener of a secure broker. ACLs and fair shares apply to it as to any user. */
+    Session PLAINTEXT_CLIENT = anonymous("anonymous");
 
-        @Override
-        public void checkValid() {}
-    };
+    private static Session anonymous(String mechanism) {
+        return new Session() {
+            @Override
+            public Principal principal() {
+                return Principal.ANONYMOUS;
+            }
+
+            @Override
+            public String mechanism() {
+                return mechanism;
+            }
+
+            @Override
+            public void checkValid() {}
+        };
+    }
 
     Principal principal();
 
-    /** Returns how the caller authenticated: {@code password}, {@code certificate}, {@code token} or {@code none}. */
+    /** Returns how the caller authenticated: "password", "certificate", "token", "anonymous" or "none". */
     String mechanism();
 
     /**

@@ -86,7 +86,11 @@ class ForwardingBackpressureTest {
         LeaderView view = new LeaderView();
         view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(2), resolve(leader.ref())));
         ActorRef<RequestRouter.Command> router = local.spawn(RequestRouter.create(
-                view, local.system().ignoreRef(), RequestRouter.LocalReplicas.NONE, id -> Optional.empty(), () -> 0));
+                view,
+                local.system().ignoreRef(),
+                RequestRouter.LocalReplicas.NONE,
+                (id, listener) -> Optional.empty(),
+                () -> 0));
         PartitionGateway gateway =
                 new PartitionGateway(List.of(router), () -> 0, () -> 1 << 30, () -> 1_000, RequestListener.NONE);
         localPeers.addPeer(remotePeers.self());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.millrace.broker.api.metadata.LeaderHints;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.replica.api.PartitionCommand;
 import java.util.HashSet;
 import java.util.OptionalInt;
@@ -20,7 +21,7 @@ class LeaderHintsTest {
                 3, OptionalInt.of(2), TestInbox.<PartitionCommand>create().getRef());
         view.leaders().put(partition.key(), leader);
         Set<Integer> silent = new HashSet<>(Set.of(3));
-        LeaderHints hints = new LeaderHints(view, 1, silent::contains);
+        LeaderHints hints = new LeaderHints(view, 1, silent::contains, () -> ClusterMetadata.EMPTY);
         assertThat(hints.advertisedLeader(partition.key())).contains(leader);
         assertThat(hints.remoteLeader(partition)).hasValue(2);
 

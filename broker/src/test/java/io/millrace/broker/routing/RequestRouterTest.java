@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.partition.raft.model.Payload;
@@ -50,10 +51,15 @@ class RequestRouterTest {
             view,
             directory.ref(),
             this::sendToLocalReplica,
-            broker -> Optional.of("host-" + broker + ":9092"),
+            (broker, listener) -> Optional.of(listener + "-" + broker + ":9092"),
             clock::get));
     private final PartitionGateway gateway = new PartitionGateway(
-            List.of(router), clock::get, () -> PENDING_BYTES_MAX, () -> PENDING_REQUESTS_MAX, RequestListener.NONE);
+                    List.of(router),
+                    clock::get,
+                    () -> PENDING_BYTES_MAX,
+                    () -> PENDING_REQUESTS_MAX,
+                    RequestListener.NONE)
+            .as(Owner.NONE, "host");
     private final ActorRef<LeaderChanged> changes =
             directory.expectMessageClass(LeaderDirectory.Subscribe.class).subscriber();
 

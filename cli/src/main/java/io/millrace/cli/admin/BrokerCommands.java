@@ -14,6 +14,7 @@ import io.millrace.client.admin.QuorumDescription;
 import io.millrace.client.admin.QuorumDescription.Role;
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -77,7 +78,7 @@ public final class BrokerCommands implements Callable<Integer> {
             for (BrokerListing broker : brokers) {
                 table.row(
                         broker.id(),
-                        broker.address(),
+                        Objects.toString(broker.address(), "-"),
                         (broker.alive() ? "up" : "down") + drainSuffix(broker),
                         broker.rack().orElse("-"),
                         broker.replicas(),
@@ -92,7 +93,7 @@ public final class BrokerCommands implements Callable<Integer> {
             out.writeStartObject();
             Json.writeObjects(out, "brokers", brokers, broker -> {
                 out.writeNumberField("id", broker.id());
-                out.writeStringField("client", broker.address().toString());
+                out.writeStringField("client", Objects.toString(broker.address(), ""));
                 out.writeBooleanField("alive", broker.alive());
                 out.writeBooleanField("draining", broker.draining());
                 out.writeStringField("rack", broker.rack().orElse(""));

@@ -48,12 +48,17 @@ public final class ClusterCommand extends ClientCommand {
 
     private static String table(ClusterDescription cluster) {
         Table table = new Table("BROKER", "ADDRESS", "HTTP", "STATE");
+        Table listeners = new Table("BROKER", "LISTENER", "ADDRESS", "SECURITY");
         for (BrokerDescription broker : cluster.brokers()) {
             boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
             String state = (broker.alive() ? "up" : "down") + (isController ? ", controller" : "");
             table.row(broker.id(), broker.address(), broker.httpAddress(), state);
+            broker.listeners()
+                    .forEach(one -> listeners.row(broker.id(), one.name(), one.address(), one.securityProtocol()));
         }
-        return "cluster " + cluster.clusterId() + "\n" + table;
+        boolean hasListeners = cluster.brokers().stream()
+                .anyMatch(broker -> !broker.listeners().isEmpty());
+        return "cluster " + cluster.clusterId() + "\n" + table + (hasListeners ? "\n" + listeners : "");
     }
 
     @Command(
@@ -146,6 +151,11 @@ public final class ClusterCommand extends ClientCommand {
             out.writeStringField("client", broker.address().toString());
             out.writeStringField("http", broker.httpAddress());
             out.writeBooleanField("alive", broker.alive());
+            Json.writeObjects(out, "listeners", broker.listeners(), listener -> {
+                out.writeStringField("name", listener.name());
+                out.writeStringField("address", listener.address().toString());
+                out.writeStringField("securityProtocol", listener.securityProtocol());
+            });
         });
         out.writeEndObject();
     }

@@ -34,7 +34,8 @@ public final class WhoAmICommand extends ClientCommand {
                 out.writeBooleanField("superUser", identity.superUser());
                 out.writeEndObject();
             }));
-        } else if (identity.principal().equals(Principal.ANONYMOUS)) {
+        } else if (identity.principal().equals(Principal.ANONYMOUS)
+                && identity.mechanism().equals("none")) {
             console.print(identity.principal() + " (security is disabled)\n");
         } else {
             console.print(identity.principal() + " (" + identity.mechanism()

@@ -81,11 +81,15 @@ public final class ConnectionOptions {
                 .timeout(timeout)
                 .transport(transport)
                 .firstContactTimeout(timeout.compareTo(FIRST_CONTACT_TIMEOUT) < 0 ? timeout : FIRST_CONTACT_TIMEOUT);
-        if (!target.security().usesTls()) {
+        if (target.security().isEmpty()) {
             return builder.build();
         }
         try {
-            builder.tls(tls(target.security()));
+            if (target.security().usesTls()) {
+                builder.tls(tls(target.security()));
+            } else {
+                builder.allowPlaintextCredentials();
+            }
             credentials(target.security(), console).ifPresent(builder::credentials);
             return builder.build();
         } catch (IllegalArgumentException e) {
@@ -125,9 +129,10 @@ public final class ConnectionOptions {
         List<HostPort> own = contexts.addressesOf(name);
         List<HostPort> addresses = bootstrapOption().orElse(own);
         SecurityProfile stored = contexts.securityOf(name);
-        if (!stored.usesTls()) {
+        if (stored.isEmpty()) {
             return new Target(
-                    addresses, security.profile().usesTls() ? security.profile().over(variables) : stored);
+                    addresses,
+                    security.profile().isEmpty() ? stored : security.profile().over(variables));
         }
         if (!own.containsAll(addresses)) {
             throw new ParameterException(

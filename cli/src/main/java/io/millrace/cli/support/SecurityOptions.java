@@ -49,4 +49,11 @@ public final class SecurityOptions {
     void tokenFile(Path file) {
         profile = profile.with(Setting.TOKEN_FILE, file);
     }
+
+    @Option(
+            names = "--sasl-plaintext",
+            description = "Send the password or token unencrypted, to a SASL_PLAINTEXT listener.")
+    void saslPlaintext(boolean enabled) {
+        profile = profile.with(Setting.SASL_PLAINTEXT, String.valueOf(enabled));
+    }
 }

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 
 /**
  * The TLS settings and credentials from one source: the options, the environment or a context. Every setting turns on
- * TLS, so credentials are never sent in plaintext. Immutable.
+ * TLS, unless the source of the identity also has {@code SASL_PLAINTEXT}. Immutable.
  */
 public final class SecurityProfile {
     public static final SecurityProfile NONE = new SecurityProfile(Map.of());
@@ -25,6 +25,7 @@ public final class SecurityProfile {
         USER,
         PASSWORD_FILE,
         TOKEN_FILE,
+        SASL_PLAINTEXT,
         /** Only in the environment. */
         PASSWORD,
         /** Only in the environment. */
@@ -43,8 +44,8 @@ public final class SecurityProfile {
 
     private static final List<Setting> TRUST = List.of(Setting.TLS, Setting.TLS_CA);
     private static final List<Setting> PASSWORDS = List.of(Setting.PASSWORD_FILE, Setting.PASSWORD);
-    private static final List<Setting> IDENTITY =
-            List.of(Setting.TLS_CERT, Setting.TLS_KEY, Setting.USER, Setting.TOKEN_FILE, Setting.TOKEN);
+    private static final List<Setting> IDENTITY = List.of(
+            Setting.TLS_CERT, Setting.TLS_KEY, Setting.USER, Setting.TOKEN_FILE, Setting.TOKEN, Setting.SASL_PLAINTEXT);
 
     private final Map<Setting, String> values = new EnumMap<>(Setting.class);
 
@@ -64,10 +65,10 @@ public final class SecurityProfile {
         return profile;
     }
 
-    /** Returns a copy with one more setting. {@code TLS} is off for the values {@code false} and {@code 0}. */
+    /** Returns a copy with one more setting. A flag is off for the values {@code false} and {@code 0}. */
     public SecurityProfile with(Setting setting, String value) {
         SecurityProfile copy = new SecurityProfile(values);
-        if (setting != Setting.TLS || !value.matches("(?i)false|0")) {
+        if ((setting != Setting.TLS && setting != Setting.SASL_PLAINTEXT) || !value.matches("(?i)false|0")) {
             copy.values.put(setting, value);
         }
         return copy;
@@ -107,6 +108,13 @@ public final class SecurityProfile {
         if (has(Setting.USER) && (has(Setting.TOKEN_FILE) || has(Setting.TOKEN))) {
             return Optional.of("--user cannot be combined with a token");
         }
+        if (has(Setting.SASL_PLAINTEXT) && (hasAny(TRUST) || has(Setting.TLS_CERT))) {
+            return Optional.of("--sasl-plaintext cannot be combined with TLS options, variables or contexts");
+        }
+        if (has(Setting.SASL_PLAINTEXT) && !hasAny(List.of(Setting.USER, Setting.TOKEN_FILE, Setting.TOKEN))) {
+            return Optional.of(
+                    "--sasl-plaintext requires --user or a token; give both as options, or both as variables");
+        }
         if (hasAny(PASSWORDS) && !hasAny(IDENTITY)) {
             return Optional.of("a password requires --user or $MILLRACE_USER");
         }
@@ -114,16 +122,21 @@ public final class SecurityProfile {
     }
 
     public boolean usesTls() {
-        return !values.isEmpty();
+        return !isEmpty() && !has(Setting.SASL_PLAINTEXT);
+    }
+
+    boolean isEmpty() {
+        return values.isEmpty();
     }
 
     /** Describes how the client authenticates, without any secret. */
     public String describe() {
+        String transport = usesTls() ? "TLS" : "plaintext";
         if (has(Setting.USER)) {
-            return "TLS, user " + values.get(Setting.USER);
+            return transport + ", user " + values.get(Setting.USER);
         }
         if (has(Setting.TOKEN_FILE) || has(Setting.TOKEN)) {
-            return "TLS, token";
+            return transport + ", token";
         }
         return has(Setting.TLS_CERT) ? "TLS, certificate" : usesTls() ? "TLS" : "-";
     }

@@ -45,6 +45,16 @@ class ConnectionOptionsTest {
     }
 
     @Test
+    void saslPlaintextNeverDowngradesTheCredentialsOfAnotherSource() {
+        assertThat(security("--sasl-plaintext").get(Setting.USER)).isEmpty();
+        assertThat(security("--sasl-plaintext", "--user=admin").problem()).isPresent();
+        assertThat(security("--sasl-plaintext", "--user=admin", "-bother:1").problem())
+                .isEmpty();
+        environment.put("MILLRACE_SASL_PLAINTEXT", "true");
+        assertThat(security("--context=prod.eu").usesTls()).isTrue();
+    }
+
+    @Test
     void credentialsStayWithTheirCluster() {
         assertThat(security().get(Setting.PASSWORD_FILE)).contains(PASSWORD_FILE);
         assertThat(security("--context=prod.eu", "-bb:1").get(Setting.USER)).contains("admin");

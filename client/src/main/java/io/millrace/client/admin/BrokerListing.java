@@ -2,12 +2,13 @@ package io.millrace.client.admin;
 
 import io.millrace.client.common.HostPort;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A broker and its replica counts, as seen by the responding broker. Immutable.
  *
  * @param id the id of the broker
- * @param address the address of its client listener
+ * @param address its address on the listener that this client uses; null if it lacks that listener
  * @param alive whether the responding broker can reach it
  * @param draining whether its replicas are being reassigned to other brokers
  * @param rack its rack (failure domain); empty if none is configured
@@ -19,7 +20,7 @@ import java.util.Optional;
  */
 public record BrokerListing(
         int id,
-        HostPort address,
+        @Nullable HostPort address,
         boolean alive,
         boolean draining,
         Optional<String> rack,

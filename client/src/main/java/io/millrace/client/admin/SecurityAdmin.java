@@ -28,8 +28,8 @@ public interface SecurityAdmin {
     /**
      * The identity of a client. Immutable.
      *
-     * @param principal the principal, or {@link Principal#ANONYMOUS} if security is disabled
-     * @param mechanism {@code password}, {@code certificate}, {@code token} or {@code none}
+     * @param principal the principal, or {@link Principal#ANONYMOUS} without security or on a PLAINTEXT listener
+     * @param mechanism {@code password}, {@code certificate}, {@code token}, {@code anonymous} or {@code none}
      * @param superUser whether the client may perform every operation regardless of the ACLs
      */
     record Identity(Principal principal, String mechanism, boolean superUser) {}

@@ -1,5 +1,6 @@
 package io.millrace.controller.metadata;
 
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -8,12 +9,13 @@ import java.util.Optional;
  * @param brokerId assigned by the operator and unique in the cluster
  * @param directoryId a random id created with the data directory, which distinguishes brokers that were given the same
  *     id
- * @param client the endpoint of the public API
+ * @param client the endpoint of the default client listener; responses must use {@link #endpoint}
  * @param http the endpoint of the HTTP management API
  * @param rack the broker's failure domain, if configured
  * @param capacity the configured relative capacity; a broker with capacity 2 gets twice as many replicas as one with
  *     capacity 1
  * @param featureLevels the levels that the broker supported when it last started
+ * @param listeners the other client listeners, sorted by name
  */
 public record BrokerRegistration(
         int brokerId,
@@ -22,18 +24,33 @@ public record BrokerRegistration(
         Endpoint http,
         Optional<String> rack,
         double capacity,
-        FeatureRange featureLevels) {
+        FeatureRange featureLevels,
+        List<ListenerEndpoint> listeners) {
     public static final double DEFAULT_CAPACITY = 1;
+
+    public BrokerRegistration {
+        listeners = List.copyOf(listeners);
+    }
 
     /** Creates a registration with the feature levels of this build. */
     public BrokerRegistration(
             int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity) {
-        this(brokerId, directoryId, client, http, rack, capacity, FeatureRange.SUPPORTED);
+        this(brokerId, directoryId, client, http, rack, capacity, FeatureRange.SUPPORTED, List.of());
     }
 
     /** Creates a registration with the default capacity. */
     public BrokerRegistration(int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack) {
         this(brokerId, directoryId, client, http, rack, DEFAULT_CAPACITY);
+    }
+
+    /** Returns the address for the clients of a listener, or empty if this broker lacks that listener. */
+    public Optional<Endpoint> endpoint(String listener) {
+        return listener.equals(ListenerEndpoint.DEFAULT)
+                ? Optional.of(client)
+                : listeners.stream()
+                        .filter(one -> one.name().equals(listener))
+                        .findFirst()
+                        .map(ListenerEndpoint::address);
     }
 
     /** Returns why the registration is invalid, or empty if it is valid. */
@@ -46,6 +63,9 @@ public record BrokerRegistration(
         }
         if (!client.isValid()) {
             return Optional.of("broker " + brokerId + " has an invalid client endpoint '" + client + "'");
+        }
+        if (!listeners.stream().allMatch(listener -> listener.address().isValid())) {
+            return Optional.of("broker " + brokerId + " has an invalid endpoint among its listeners " + listeners);
         }
         if (!http.isValid()) {
             return Optional.of("broker " + brokerId + " has an invalid HTTP endpoint '" + http + "'");

@@ -12,7 +12,9 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.ListenerEndpoint;
 import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -20,6 +22,7 @@ import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.security.Principal;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
@@ -66,6 +69,7 @@ public final class MetadataCodec {
             .addModule(new Jdk8Module())
             .addMixIn(TopicMetadata.class, OptionalOwner.class)
             .addMixIn(MetadataCommand.class, OptionalOwner.class)
+            .addMixIn(BrokerRegistration.class, OptionalListeners.class)
             .addModule(new SimpleModule().addKeyDeserializer(Principal.class, new PrincipalKeyDeserializer()))
             .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
             .enable(
@@ -85,6 +89,19 @@ public final class MetadataCodec {
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         @SuppressWarnings("UnusedMethod")
         String owner();
+    }
+
+    /** The mix-in that omits a broker's empty list of listeners, which gives the format of 1.0.0. */
+    private interface OptionalListeners {
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        @SuppressWarnings("UnusedMethod")
+        List<ListenerEndpoint> listeners();
+    }
+
+    private static void addAbsentListeners(JsonNode node) {
+        if (node instanceof ObjectNode broker) {
+            broker.putIfAbsent("listeners", JSON.createArrayNode());
+        }
     }
 
     private static void addAbsentOwner(JsonNode node) {
@@ -139,6 +156,7 @@ public final class MetadataCodec {
         try {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
             ObjectNode state = withoutVersion(tree);
+            state.path("brokers").forEach(MetadataCodec::addAbsentListeners);
             state.path("topics").forEach(MetadataCodec::addAbsentOwner);
             state.putIfAbsent("members", JSON.valueToTree(MemberDecisions.NONE)); // absent in 1.0.0
             if (state.get("security") instanceof ObjectNode security) {
@@ -175,6 +193,8 @@ public final class MetadataCodec {
         }
         if (type == MetadataCommand.CreateTopic.class || type == MetadataCommand.AlterTopic.class) {
             addAbsentOwner(envelope);
+        } else if (type == MetadataCommand.RegisterBroker.class) {
+            addAbsentListeners(envelope.path("broker"));
         }
         return JSON.treeToValue(envelope, type);
     }

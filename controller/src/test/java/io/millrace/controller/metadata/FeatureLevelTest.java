@@ -3,6 +3,7 @@ package io.millrace.controller.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.Samples;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -84,6 +85,7 @@ class FeatureLevelTest {
                         base.http(),
                         base.rack(),
                         1,
-                        new FeatureRange(min, max)));
+                        new FeatureRange(min, max),
+                        List.of()));
     }
 }

@@ -230,8 +230,8 @@ public final class ClusterAdminApi {
 
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
-        return CompletableFuture.completedFuture(
-                ReassignmentConversions.brokers(topics.metadata(), leaders, alive, access.visibleTopics(context)));
+        return CompletableFuture.completedFuture(ReassignmentConversions.brokers(
+                topics.metadata(), leaders, alive, access.visibleTopics(context), context.listener()));
     }
 
     public CompletionStage<DescribeFeaturesResponse> describeFeatures(RequestContext context) {

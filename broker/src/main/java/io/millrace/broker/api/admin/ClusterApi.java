@@ -9,6 +9,7 @@ import io.millrace.broker.observability.health.HealthReport;
 import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.storage.DiskReport;
+import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
@@ -58,10 +59,16 @@ public final class ClusterApi {
         GetMetadataResponse.Builder response = GetMetadataResponse.newBuilder();
         known.clusterId().ifPresent(response::setClusterId);
         known.controllerId().ifPresent(response::setControllerId);
-        known.brokers()
-                .values()
-                .forEach(broker ->
-                        response.addBrokers(MetadataConversions.broker(broker, alive.test(broker.brokerId()))));
+        for (BrokerRegistration broker : known.brokers().values()) {
+            if (broker.endpoint(context.listener()).isPresent()) {
+                var described = MetadataConversions.broker(broker, alive.test(broker.brokerId()), context.listener());
+                if (!broker.listeners().isEmpty() && access.allows(context, Operation.DESCRIBE, Resource.CLUSTER)) {
+                    broker.listeners()
+                            .forEach(listener -> described.addListeners(MetadataConversions.listener(listener)));
+                }
+                response.addBrokers(described);
+            }
+        }
         List<TopicMetadata> requested = request.getTopicsCount() == 0
                 ? known.topics().values().stream()
                         .filter(topic -> !TopicName.isInternal(topic.name()))

@@ -107,7 +107,11 @@ final class ReassignmentConversions {
     }
 
     static ListBrokersResponse brokers(
-            ClusterMetadata metadata, LeaderView leaders, IntPredicate alive, Predicate<String> visibleTopics) {
+            ClusterMetadata metadata,
+            LeaderView leaders,
+            IntPredicate alive,
+            Predicate<String> visibleTopics,
+            String listener) {
         Map<Integer, Integer> replicas = new HashMap<>();
         Map<Integer, Integer> led = new HashMap<>();
         Map<Integer, Integer> reassigning = new HashMap<>();
@@ -137,7 +141,7 @@ final class ReassignmentConversions {
         for (BrokerRegistration broker : metadata.brokers().values()) {
             int id = broker.brokerId();
             response.addBrokers(io.millrace.protocol.v1.BrokerState.newBuilder()
-                    .setBroker(MetadataConversions.broker(broker, alive.test(id)))
+                    .setBroker(MetadataConversions.broker(broker, alive.test(id), listener))
                     .setDraining(metadata.stateOf(id) == BrokerState.DRAINING)
                     .setRack(broker.rack().orElse(""))
                     .setReplicas(replicas.getOrDefault(id, 0))

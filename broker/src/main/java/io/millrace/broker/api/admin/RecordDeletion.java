@@ -59,7 +59,7 @@ public final class RecordDeletion {
                     .asException();
         }
         long deadline = gateway.nowMillis() + timeouts.timeoutMillis(context);
-        return gateway.as(access.owner(context))
+        return gateway.as(access.owner(context), context.listener())
                 .send(target, new PartitionRequest.DeleteRecords(request.getBeforeOffset()), deadline)
                 .response()
                 .thenApply(reply -> DeleteRecordsResponse.newBuilder()

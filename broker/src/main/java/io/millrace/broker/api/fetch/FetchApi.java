@@ -124,12 +124,18 @@ public final class FetchApi {
      */
     public ReadContext open(RequestContext caller, boolean zeroCopy) {
         return new ReadContext(
-                caller, gateway.as(access.owner(caller)), ends, quota, responseMemory.open(caller), zeroCopy);
+                caller,
+                gateway.as(access.owner(caller), caller.listener()),
+                ends,
+                quota,
+                responseMemory.open(caller),
+                zeroCopy);
     }
 
     /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
     public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
-        return new ReadContext(caller, gateway.as(access.owner(caller)), ends, quota, account, false);
+        return new ReadContext(
+                caller, gateway.as(access.owner(caller), caller.listener()), ends, quota, account, false);
     }
 
     /** Returns how many times a filter has failed on a record. */
@@ -274,7 +280,9 @@ public final class FetchApi {
             FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());
             reservation.resize(result.heapBytes());
             return new OutboundResponse<>(
-                    result.response(target, mode.anyReplica() ? OptionalInt.empty() : leaders.remoteLeader(target)),
+                    result.response(
+                            target,
+                            mode.anyReplica() ? OptionalInt.empty() : leaders.remoteLeader(target, context.caller())),
                     found.batches().files(),
                     reservation::release);
         };
@@ -483,7 +491,7 @@ public final class FetchApi {
                 request.hasTimestampMillis() ? OptionalLong.of(request.getTimestampMillis()) : OptionalLong.empty();
         ReadMode mode = mode(request.getReadFrom(), request.getLinearizable(), request.getIsolation());
         long deadline = gateway.nowMillis() + timeouts.timeoutMillis(context);
-        return gateway.as(access.owner(context))
+        return gateway.as(access.owner(context), context.listener())
                 .send(target, new PartitionRequest.Offsets(timestamp, mode), deadline)
                 .response()
                 .thenApply(reply -> response((PartitionReply.Offsets) reply));

@@ -24,6 +24,7 @@ import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.error.ApiError;
+import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -49,7 +50,13 @@ public final class ClassicGroupApi {
     /** The time by which a join outlasts the rebalance timeout. Kafka's Java client allows 5 seconds. */
     private static final long HOLD_MARGIN_MILLIS = 3_000;
 
-    public record CoordinatorAddress(int broker, String host, int port) {}
+    public record CoordinatorAddress(int broker, String host, int port) {
+        /** Returns empty if the broker lacks the caller's listener. */
+        public static Optional<CoordinatorAddress> of(BrokerRegistration broker, RequestContext caller) {
+            return broker.endpoint(caller.listener())
+                    .map(address -> new CoordinatorAddress(broker.brokerId(), address.host(), address.port()));
+        }
+    }
 
     /** The state of a group with server-side assignment. */
     public enum AssignmentState {
@@ -96,12 +103,9 @@ public final class ClassicGroupApi {
         return groups.locate(group, timeouts.timeoutMillis(context)).thenApply(partition -> leaders.advertisedLeader(
                         partition)
                 .flatMap(leader -> topics.metadata().broker(leader.broker().getAsInt()))
-                .map(broker -> new CoordinatorAddress(
-                        broker.brokerId(),
-                        broker.client().host(),
-                        broker.client().port()))
+                .flatMap(broker -> CoordinatorAddress.of(broker, context))
                 .orElseThrow(() -> new ApiError.CoordinatorUnavailable(
-                                "the group's coordinator is being elected or is loading")
+                                "the group's coordinator is being elected, is loading or lacks this listener")
                         .asException()));
     }
 

@@ -157,6 +157,10 @@ public final class InspectionApi {
                         .map(b -> new Broker(
                                 b.brokerId(),
                                 b.client().toString(),
+                                b.listeners().stream()
+                                        .map(one -> new Views.Listener(
+                                                one.name(), one.address().toString(), one.securityProtocol()))
+                                        .toList(),
                                 b.http().toString(),
                                 b.rack(),
                                 sources.alive().test(b.brokerId()),

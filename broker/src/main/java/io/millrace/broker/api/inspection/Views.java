@@ -12,6 +12,7 @@ import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.ProposalCounters;
+import io.millrace.protocol.security.ListenerSecurity;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -33,12 +34,16 @@ public final class Views {
     public record Broker(
             int id,
             String client,
+            List<Listener> listeners,
             String http,
             Optional<String> rack,
             boolean alive,
             BrokerState state,
             long capacityPercent,
             int replicas) {}
+
+    /** A named client listener and its advertised address. */
+    public record Listener(String name, String address, ListenerSecurity securityProtocol) {}
 
     public record ClusterStatus(List<StatusExchange.BrokerStatus> brokers) {}
 

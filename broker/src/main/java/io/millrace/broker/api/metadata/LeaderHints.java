@@ -1,12 +1,16 @@
 package io.millrace.broker.api.metadata;
 
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.Endpoint;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.IntPredicate;
+import java.util.function.Supplier;
 
 /**
  * The source of leader hints for clients. A broker that does not lead a partition forwards the request, and without a
@@ -14,8 +18,9 @@ import java.util.function.IntPredicate;
  *
  * @param broker the id of this broker
  * @param suspected tests whether a broker has begun to be silent
+ * @param metadata returns the current metadata, and never throws
  */
-public record LeaderHints(LeaderView leaders, int broker, IntPredicate suspected) {
+public record LeaderHints(LeaderView leaders, int broker, IntPredicate suspected, Supplier<ClusterMetadata> metadata) {
 
     /**
      * Returns the leader to which clients may be sent. A silent one is left out before its partition elects another,
@@ -38,5 +43,16 @@ public record LeaderHints(LeaderView leaders, int broker, IntPredicate suspected
         return leaders.leaderOf(partition)
                 .filter(leader -> leader.broker().equals(OptionalInt.of(broker)))
                 .isPresent();
+    }
+
+    /** Like {@link #remoteLeader(PartitionTarget)}, but only if the leader has the caller's listener. */
+    public OptionalInt remoteLeader(PartitionTarget partition, RequestContext caller) {
+        OptionalInt leader = remoteLeader(partition);
+        return leader.isPresent() && endpoint(leader.getAsInt(), caller).isPresent() ? leader : OptionalInt.empty();
+    }
+
+    /** Returns a broker's address for this caller, or empty if the broker lacks the caller's listener. */
+    public Optional<Endpoint> endpoint(int brokerId, RequestContext caller) {
+        return metadata.get().broker(brokerId).flatMap(registered -> registered.endpoint(caller.listener()));
     }
 }

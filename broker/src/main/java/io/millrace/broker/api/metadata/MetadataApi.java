@@ -9,8 +9,10 @@ import io.millrace.partition.dispatch.Tenant;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
@@ -18,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -34,15 +37,17 @@ public final class MetadataApi {
 
     private static final long ELECTION_CHECK_MILLIS = 5;
 
-    /** A registered broker and its advertised client address. */
+    /** A registered broker and its address on the caller's listener. */
     public record Node(int id, String host, int port, @Nullable String rack, boolean alive) {}
 
     /**
      * The cluster.
      *
-     * @param controllerId this broker while there is no live controller, because every broker accepts admin requests
+     * @param controllerId this broker while there is no usable controller, because every broker accepts admin requests
+     * @param brokers the brokers that have the caller's listener
+     * @param alive the ids of the live brokers, including those without that listener
      */
-    public record Cluster(String id, int controllerId, List<Node> brokers) {}
+    public record Cluster(String id, int controllerId, List<Node> brokers, Set<Integer> alive) {}
 
     /**
      * A leader that accepts requests.
@@ -79,24 +84,35 @@ public final class MetadataApi {
      *
      * @throws io.millrace.broker.error.ApiException if this broker is not ready
      */
-    public Cluster cluster() {
+    public Cluster cluster(RequestContext caller) {
         ClusterMetadata known = topics.metadata();
-        List<Node> brokers = known.brokers().values().stream()
-                .map(broker -> new Node(
-                        broker.brokerId(),
-                        broker.client().host(),
-                        broker.client().port(),
-                        broker.rack().orElse(null),
-                        broker.brokerId() == leaders.broker() || alive.test(broker.brokerId())))
-                .toList();
-        int controller = known.controllerId().stream().filter(alive).findFirst().orElse(leaders.broker());
-        return new Cluster(known.clusterId().orElse(""), controller, brokers);
+        Set<Integer> live = liveBrokers(known);
+        List<Node> brokers = new ArrayList<>();
+        known.brokers().forEach((id, broker) -> broker.endpoint(caller.listener())
+                .ifPresent(address -> brokers.add(new Node(
+                        id, address.host(), address.port(), broker.rack().orElse(null), live.contains(id)))));
+        int controller = known.controllerId().stream()
+                .filter(id -> alive.test(id) && leaders.endpoint(id, caller).isPresent())
+                .findFirst()
+                .orElse(leaders.broker());
+        return new Cluster(known.clusterId().orElse(""), controller, brokers, live);
+    }
+
+    /** Returns the number of registered brokers, whichever listeners they have. */
+    public int brokerCount() {
+        return topics.metadata().brokers().size();
+    }
+
+    private Set<Integer> liveBrokers(ClusterMetadata known) {
+        return known.brokers().keySet().stream()
+                .filter(id -> id == leaders.broker() || alive.test(id))
+                .collect(Collectors.toSet());
     }
 
     /** Returns whether this broker reaches no majority of the brokers. The others may then know leaders that it does not. */
     public boolean isInMinority() {
-        List<Node> brokers = cluster().brokers();
-        return brokers.stream().filter(Node::alive).count() <= brokers.size() / 2;
+        ClusterMetadata known = topics.metadata();
+        return liveBrokers(known).size() <= known.brokers().size() / 2;
     }
 
     /** Returns all topics that the caller may describe, including internal ones. */

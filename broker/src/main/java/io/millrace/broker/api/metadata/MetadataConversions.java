@@ -3,10 +3,12 @@ package io.millrace.broker.api.metadata;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.BrokerRegistration;
+import io.millrace.controller.metadata.ListenerEndpoint;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.v1.Broker;
+import io.millrace.protocol.v1.BrokerListener;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.Topic;
@@ -43,15 +45,25 @@ public final class MetadataConversions {
         };
     }
 
-    public static Broker broker(BrokerRegistration broker, boolean alive) {
-        return Broker.newBuilder()
+    /** Describes a broker to a client of a listener. The host is empty if the broker lacks that listener. */
+    public static Broker.Builder broker(BrokerRegistration broker, boolean alive, String listener) {
+        Broker.Builder builder = Broker.newBuilder()
                 .setId(broker.brokerId())
-                .setHost(broker.client().host())
-                .setPort(broker.client().port())
                 .setHttpHost(broker.http().host())
                 .setHttpPort(broker.http().port())
                 .setAlive(alive)
-                .setRack(broker.rack().orElse(""))
+                .setRack(broker.rack().orElse(""));
+        broker.endpoint(listener)
+                .ifPresent(address -> builder.setHost(address.host()).setPort(address.port()));
+        return builder;
+    }
+
+    public static BrokerListener listener(ListenerEndpoint listener) {
+        return BrokerListener.newBuilder()
+                .setName(listener.name())
+                .setHost(listener.address().host())
+                .setPort(listener.address().port())
+                .setSecurityProtocol(listener.securityProtocol().name())
                 .build();
     }
 }

@@ -83,4 +83,9 @@ public final class TopicLookup {
         }
         return topic(name);
     }
+
+    /** Returns the metadata, which may be incomplete while this broker is not ready. */
+    public ClusterMetadata uncheckedMetadata() {
+        return metadata.get();
+    }
 }

@@ -107,7 +107,7 @@ public final class ProduceApi {
 
     /** Starts a sequence of writes whose responses are charged to an account that the listener has opened. */
     public WriteContext open(RequestContext caller, ResponseMemoryPool.Account account) {
-        return new WriteContext(caller, gateway.as(access.owner(caller)), pending, account);
+        return new WriteContext(caller, gateway.as(access.owner(caller), caller.listener()), pending, account);
     }
 
     /** Writes one request. The response is charged to the context's account until that is closed. */
@@ -300,7 +300,7 @@ public final class ProduceApi {
                                 "base_offset", "is not the end of the log, or the leader still deduplicates")
                         .asException();
             }
-            return produced(accepted, reply);
+            return produced(accepted, reply, context.caller());
         });
     }
 
@@ -345,7 +345,8 @@ public final class ProduceApi {
                 .build());
     }
 
-    private ProduceResponse produced(ProduceValidator.ValidatedProduce accepted, PartitionReply reply) {
+    private ProduceResponse produced(
+            ProduceValidator.ValidatedProduce accepted, PartitionReply reply, RequestContext caller) {
         PartitionReply.Produced produced = (PartitionReply.Produced) reply;
         List<DuplicateRecord> duplicates = produced.duplicates();
         ProduceResponse.Builder response = response(accepted, produced.baseOffset(), duplicates)
@@ -354,7 +355,7 @@ public final class ProduceApi {
         duplicates.forEach(duplicate -> response.addDuplicatesBuilder()
                 .setRecord(duplicate.recordIndex())
                 .setOffset(duplicate.offset()));
-        leaders.remoteLeader(accepted.target()).ifPresent(response::setLeader);
+        leaders.remoteLeader(accepted.target(), caller).ifPresent(response::setLeader);
         return response.build();
     }
 

@@ -28,13 +28,18 @@ public record RequestContext(Session session, ConnectionId connection, OptionalL
         return session.principal();
     }
 
+    /** Returns the name of the listener whose addresses the caller must be given. */
+    public String listener() {
+        return connection.listener();
+    }
+
     /** Returns the caller's tenant: its principal, its address until it has one, or its connection without security. */
     public Tenant tenant(Authenticator authenticator) {
         if (!authenticator.isEnabled()) {
             return new Tenant(connection.key());
         }
         return new Tenant(
-                principal().equals(Principal.ANONYMOUS)
+                session.equals(Session.ANONYMOUS)
                         ? connection.remoteAddress().getHostString()
                         : principal().toString());
     }

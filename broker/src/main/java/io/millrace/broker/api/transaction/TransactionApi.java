@@ -255,12 +255,9 @@ public final class TransactionApi {
         return coordinators.coordinatorOf(id, deadline(context)).thenApply(partition -> leaders.advertisedLeader(
                         partition)
                 .flatMap(leader -> topics.metadata().broker(leader.broker().getAsInt()))
-                .map(broker -> new CoordinatorAddress(
-                        broker.brokerId(),
-                        broker.client().host(),
-                        broker.client().port()))
+                .flatMap(broker -> CoordinatorAddress.of(broker, context))
                 .orElseThrow(() -> new ApiError.CoordinatorUnavailable(
-                                "the transaction coordinator is being elected or is loading")
+                                "the transaction coordinator is being elected, is loading or lacks this listener")
                         .asException()));
     }
 
@@ -276,7 +273,7 @@ public final class TransactionApi {
     public CompletionStage<List<ActiveProducer>> describeProducers(
             String topic, int partition, RequestContext context) {
         access.require(context, Operation.READ, Resource.topic(topic));
-        return gateway.as(access.owner(context))
+        return gateway.as(access.owner(context), context.listener())
                 .send(target(topic, partition), new PartitionRequest.DescribeProducers(), deadline(context))
                 .response()
                 .thenApply(reply -> ((PartitionReply.Producers) reply)

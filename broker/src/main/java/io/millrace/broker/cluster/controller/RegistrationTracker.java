@@ -5,6 +5,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.config.NamedListener;
 import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
@@ -12,6 +13,7 @@ import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.FeatureRange;
 
 /**
  * The state of this broker's registration with the controller. It starts a {@link Registrar} after the broker has
@@ -86,7 +88,11 @@ public final class RegistrationTracker {
                         new Endpoint(client.host(), client.port()),
                         new Endpoint(http.host(), http.port()),
                         settings.rack(),
-                        liveSettings.get().capacity()),
+                        liveSettings.get().capacity(),
+                        FeatureRange.SUPPORTED,
+                        settings.clientListener().named().stream()
+                                .map(NamedListener::toEndpoint)
+                                .toList()),
                 timeoutMillis,
                 replyTo);
     }

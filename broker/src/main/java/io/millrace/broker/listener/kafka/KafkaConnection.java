@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.sasl.KafkaAuthenticator;
 import io.millrace.broker.listener.net.ClientConnection;
@@ -8,7 +7,6 @@ import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.broker.security.Session;
-import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.partition.net.BoundedFrameDecoder;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.FrameRejectedException;
@@ -92,8 +90,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         this.dispatcher = new KafkaDispatcher(service, connection, authenticator, memory, responses);
         this.requests = new FrameQueue(
                 service.queues(), dispatcher::dispatch, () -> EventLoops.run(channel.eventLoop(), this::proceed));
-        this.saslOptional = !service.authenticator().isEnabled()
-                || connection.tlsSession().flatMap(BrokerTls::certificateOf).isPresent();
+        this.saslOptional = authenticator.isSaslOptional();
     }
 
     /** Returns the decoder that must precede this handler in the pipeline. */
@@ -157,7 +154,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     private boolean enqueue(ByteBuffer frame, InFlight request) {
         dispatcher.retain();
         Session session = authenticator.isAuthenticated() ? authenticator.session() : Session.ANONYMOUS;
-        RequestContext caller = RequestContext.of(session, new ConnectionId(connection.remoteAddress()));
+        RequestContext caller = connection.contextOf(session);
         if (!requests.offer(caller.tenant(service.authenticator()), frame)) {
             dispatcher.release();
             scheduleRetry();

@@ -1,7 +1,5 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.api.request.ConnectionId;
-import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
@@ -81,9 +79,7 @@ final class KafkaDispatcher {
                 writer.send(response);
             }
         });
-        this.resources = new ConnectionResources(
-                service.resources(),
-                RequestContext.of(authenticator.session(), new ConnectionId(connection.remoteAddress())));
+        this.resources = new ConnectionResources(service.resources(), connection.contextOf(authenticator.session()));
         authenticator.register(connectionHandlers);
         VersionNegotiation.register(connectionHandlers, service.handlers());
     }

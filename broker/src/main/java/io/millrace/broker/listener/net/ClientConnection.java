@@ -1,10 +1,16 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.millrace.broker.config.NamedListener;
+import io.millrace.broker.security.Session;
+import io.millrace.broker.security.authentication.Authenticator;
 import io.millrace.broker.security.quota.ConnectionQuota;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.protocol.security.Principal;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -13,6 +19,7 @@ import io.netty.handler.ssl.SslHandler;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLSession;
@@ -26,6 +33,9 @@ import org.jspecify.annotations.Nullable;
 public final class ClientConnection {
     private final Channel channel;
     private final InetSocketAddress remoteAddress;
+    /** Empty for the default listener. */
+    private final Optional<NamedListener> listener;
+
     private final String id;
     private final ClientConnectionRegistry registry;
     private final PortLimits limits;
@@ -44,7 +54,12 @@ public final class ClientConnection {
     private int requestsInFlight;
     private long idleSinceNanos;
 
-    ClientConnection(Channel channel, InetSocketAddress remoteAddress, ClientConnectionRegistry registry) {
+    ClientConnection(
+            Channel channel,
+            InetSocketAddress remoteAddress,
+            Optional<NamedListener> listener,
+            ClientConnectionRegistry registry) {
+        this.listener = listener;
         this.channel = channel;
         this.remoteAddress = remoteAddress;
         this.id = remoteAddress.getAddress().getHostAddress() + ":" + remoteAddress.getPort();
@@ -61,7 +76,45 @@ public final class ClientConnection {
         return id;
     }
 
-    /** Returns the TLS session, which is established before a protocol is installed. Empty if security is off. */
+    /** Returns the context of a request on this connection. */
+    public RequestContext contextOf(Session session) {
+        return RequestContext.of(
+                session,
+                new ConnectionId(
+                        remoteAddress, listener.map(NamedListener::name).orElse(NamedListener.DEFAULT)));
+    }
+
+    /** Returns the security protocol of a named listener. The default listener accepts all credentials. */
+    public Optional<ListenerSecurity> security() {
+        return listener.map(NamedListener::security);
+    }
+
+    /** Returns the setting that determines whether this connection needs TLS and credentials. */
+    public String securitySetting() {
+        return "millrace."
+                + listener.map(named -> named.key("security-protocol")).orElse("security.enabled");
+    }
+
+    /**
+     * Identifies the client as {@link Authenticator#authenticate} does, but only by the kind of credentials that its
+     * listener accepts. Thread-safe.
+     */
+    public CompletionStage<Session> authenticate(Authenticator authenticator, String authorization) {
+        ListenerSecurity security = security().orElse(null);
+        if (security != null && authenticator.isEnabled()) {
+            if (security.usesSasl() == authorization.isEmpty()) {
+                return authenticator.refuse(
+                        "this listener uses " + security + ", which "
+                                + (security.usesSasl() ? "requires a" : "accepts no") + " password or token",
+                        remoteAddress);
+            } else if (security == ListenerSecurity.PLAINTEXT) {
+                return authenticator.admitAnonymous(remoteAddress);
+            }
+        }
+        return authenticator.authenticate(authorization, tlsSession(), remoteAddress);
+    }
+
+    /** Returns the TLS session, which is established before a protocol is installed. Empty without TLS. */
     public Optional<SSLSession> tlsSession() {
         return Optional.ofNullable(tlsSession);
     }

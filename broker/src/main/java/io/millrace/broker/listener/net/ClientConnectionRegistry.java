@@ -5,6 +5,7 @@ import io.millrace.broker.capacity.CapacityRegistry;
 import io.millrace.broker.capacity.CapacityUsage;
 import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.millrace.broker.config.NamedListener;
 import io.millrace.broker.security.quota.ConnectionQuota;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
@@ -105,13 +106,17 @@ public final class ClientConnectionRegistry {
 
     /** Serves a new connection with one of the protocols, or closes it if it is over a limit. Call it on its loop. */
     public void accept(Channel channel, InetSocketAddress remoteAddress, List<ClientProtocol> protocols) {
-        accept(channel, remoteAddress, protocols, Optional.empty());
+        accept(channel, remoteAddress, protocols, Optional.empty(), Optional.empty());
     }
 
     /** Like {@link #accept(Channel, InetSocketAddress, List)}, with TLS below the protocols if it is present. */
     public void accept(
-            Channel channel, InetSocketAddress remoteAddress, List<ClientProtocol> protocols, Optional<ClientTls> tls) {
-        ClientConnection connection = new ClientConnection(channel, remoteAddress, this);
+            Channel channel,
+            InetSocketAddress remoteAddress,
+            List<ClientProtocol> protocols,
+            Optional<ClientTls> tls,
+            Optional<NamedListener> listener) {
+        ClientConnection connection = new ClientConnection(channel, remoteAddress, listener, this);
         if (admit(connection)) {
             var unused = channel.closeFuture().addListener(closed -> remove(connection));
             connection.start();

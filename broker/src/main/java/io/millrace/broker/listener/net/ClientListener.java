@@ -1,5 +1,8 @@
 package io.millrace.broker.listener.net;
 
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.HostPort;
+import io.millrace.broker.config.NamedListener;
 import io.millrace.partition.net.EventLoops;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
@@ -10,8 +13,10 @@ import io.netty.channel.EventLoopGroup;
 import io.netty.channel.socket.SocketChannel;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import java.io.Closeable;
+import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -19,7 +24,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The Netty server of the client port, which serves several {@link ClientProtocol protocols}. Thread-safe. */
+/** The Netty server of the client ports, which all serve several {@link ClientProtocol protocols}. Thread-safe. */
 public final class ClientListener implements Closeable {
     /** The event loops only move bytes. Most cores are left to the threads that handle the requests. */
     private static final int CORES_PER_EVENT_LOOP = 4;
@@ -33,7 +38,7 @@ public final class ClientListener implements Closeable {
             "client-io", Math.max(1, Runtime.getRuntime().availableProcessors() / CORES_PER_EVENT_LOOP));
 
     private List<ClientProtocol> protocols = List.of();
-    private @Nullable Channel serverChannel;
+    private final List<Channel> serverChannels = new ArrayList<>();
     private @Nullable CompletableFuture<Void> drained;
 
     /** Creates a listener that is not bound yet. */
@@ -47,33 +52,48 @@ public final class ClientListener implements Closeable {
     }
 
     /**
-     * Opens the port. Call it once.
+     * Opens the ports of all listeners. Call it once.
      *
-     * @return a stage with the bound address, which fails if the port is unavailable
+     * @return a stage that fails if a port is unavailable
      */
-    public synchronized CompletionStage<InetSocketAddress> bind(
-            InetSocketAddress address, List<ClientProtocol> served) {
+    public synchronized CompletionStage<Void> bind(
+            BrokerSettings.ClientListener settings, List<ClientProtocol> served) {
         protocols = List.copyOf(served);
+        CompletableFuture<Void> all = bindPort(settings.address(), Optional.empty());
+        for (NamedListener listener : settings.named()) {
+            all = CompletableFuture.allOf(all, bindPort(listener.address(), Optional.of(listener)));
+        }
+        return all;
+    }
+
+    private CompletableFuture<Void> bindPort(HostPort address, Optional<NamedListener> listener) {
         ChannelFuture binding = new ServerBootstrap()
                 .group(loops)
                 .channel(NioServerSocketChannel.class)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
-                .childHandler(initializer(protocols))
-                .bind(address);
-        serverChannel = binding.channel();
-        CompletableFuture<InetSocketAddress> bound = new CompletableFuture<>();
+                .childHandler(initializer(protocols, listener))
+                .bind(address.host(), address.port());
+        serverChannels.add(binding.channel());
+        CompletableFuture<Void> bound = new CompletableFuture<>();
         var unused = binding.addListener(done -> {
             if (done.isSuccess()) {
-                bound.complete((InetSocketAddress) binding.channel().localAddress());
+                bound.complete(null);
             } else {
-                bound.completeExceptionally(done.cause());
+                bound.completeExceptionally(
+                        listener.isEmpty()
+                                ? done.cause()
+                                : new IOException(
+                                        "millrace." + listener.get().key("port") + " is unavailable", done.cause()));
             }
         });
         return bound;
     }
 
-    private ChannelInitializer<SocketChannel> initializer(List<ClientProtocol> served) {
+    private ChannelInitializer<SocketChannel> initializer(
+            List<ClientProtocol> served, Optional<NamedListener> listener) {
+        Optional<ClientTls> portTls =
+                listener.isEmpty() || listener.get().security().usesTls() ? tls : Optional.empty();
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(SocketChannel channel) {
@@ -83,20 +103,22 @@ public final class ClientListener implements Closeable {
                     return;
                 }
                 EventLoops.configure(channel);
-                connections.accept(channel, remoteAddress, served, tls);
+                connections.accept(channel, remoteAddress, served, portTls, listener);
             }
         };
     }
 
     /**
-     * Closes the port and starts to drain all protocols. Idempotent.
+     * Closes the ports and starts to drain all protocols. Idempotent.
      *
      * @return a stage that completes when no request is in flight
      */
     public synchronized CompletionStage<Void> drain() {
         if (drained == null) {
-            if (serverChannel != null && serverChannel.isOpen()) {
-                var unused = serverChannel.close();
+            for (Channel port : serverChannels) {
+                if (port.isOpen()) {
+                    var unused = port.close();
+                }
             }
             drained = CompletableFuture.allOf(protocols.stream()
                     .map(protocol -> protocol.drain().toCompletableFuture())
@@ -117,7 +139,7 @@ public final class ClientListener implements Closeable {
                 });
     }
 
-    /** Closes the port and all connections at once. */
+    /** Closes the ports and all connections at once. */
     @Override
     public void close() {
         EventLoops.shutDown(loops);

@@ -76,8 +76,8 @@ public final class ConnectionAuthenticator {
             while (!attemptInProgress && !waiting.isEmpty()) {
                 String authorization = waiting.values().iterator().next();
                 attemptInProgress = true;
-                var unused = authenticator
-                        .authenticate(authorization, connection.tlsSession(), connection.remoteAddress())
+                var unused = connection
+                        .authenticate(authenticator, authorization)
                         .whenComplete((session, thrown) ->
                                 EventLoops.run(loop, () -> finishAttempt(authorization, session, thrown)));
             }

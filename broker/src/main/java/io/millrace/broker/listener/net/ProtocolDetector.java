@@ -26,7 +26,7 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
             + HTTP1_BODY;
 
     /** Any text will do: a TLS client reports a response that is not a TLS record as a plaintext server. */
-    private static final String TLS_RESPONSE = "This port does not use TLS (millrace.security.enabled is off).\n";
+    private static final String TLS_RESPONSE = "This port does not use TLS.\n";
 
     private final List<ClientProtocol> protocols;
     private final ClientConnection connection;
@@ -75,7 +75,8 @@ final class ProtocolDetector extends ChannelInboundHandlerAdapter {
             var unused = context.writeAndFlush(Unpooled.copiedBuffer(TLS_RESPONSE, US_ASCII));
             connection.close(
                     CloseCause.TLS_MISMATCH,
-                    "it started a TLS handshake, but millrace.security.enabled is off. Disable TLS in the client");
+                    "it started a TLS handshake, but the port has no TLS (" + connection.securitySetting()
+                            + "). Disable TLS in the client");
         } else {
             connection.close(
                     CloseCause.UNKNOWN_PROTOCOL,

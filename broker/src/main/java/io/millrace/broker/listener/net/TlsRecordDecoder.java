@@ -91,7 +91,8 @@ final class TlsRecordDecoder extends ChannelDuplexHandler {
             var unused = context.writeAndFlush(Unpooled.wrappedBuffer(ALERT));
             connection.close(
                     CloseCause.TLS_MISMATCH,
-                    "it sent plaintext, but the port requires TLS (millrace.security.enabled). Enable TLS in the client");
+                    "it sent plaintext, but the port requires TLS (" + connection.securitySetting()
+                            + "). Enable TLS in the client");
         }
         return started;
     }

@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.stream;
 
 import io.millrace.broker.api.request.ClusterIdCheck;
-import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
@@ -150,7 +149,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         @Override
         public void onAuthenticated(Session authenticated) {
             try {
-                RequestContext context = RequestContext.of(authenticated, new ConnectionId(connection.remoteAddress()));
+                RequestContext context = connection.contextOf(authenticated);
                 tenant = context.tenant(service.authenticator());
                 session = method.apply(context);
             } catch (RuntimeException e) {

@@ -46,7 +46,17 @@ public interface Authenticator {
         throw new ApiError.SecurityDisabled().asException();
     }
 
-    /** Returns whether clients must authenticate. */
+    /** Admits a client of a PLAINTEXT listener. The stage fails with BROKER_NOT_READY until the ACLs are known. */
+    default CompletionStage<Session> admitAnonymous(InetSocketAddress client) {
+        return refuse("anonymous clients are not accepted", client);
+    }
+
+    /** Reports a client whose kind of credentials its listener does not accept. The stage fails. */
+    default CompletionStage<Session> refuse(String problem, InetSocketAddress client) {
+        return CompletableFuture.failedFuture(new ApiError.NotAuthenticated(problem).asException());
+    }
+
+    /** Returns whether security is on. */
     default boolean isEnabled() {
         return true;
     }

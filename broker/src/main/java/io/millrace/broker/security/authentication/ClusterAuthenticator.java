@@ -132,6 +132,16 @@ public final class ClusterAuthenticator implements Authenticator {
         };
     }
 
+    @Override
+    public CompletionStage<Session> admitAnonymous(InetSocketAddress client) {
+        return attempt("", NO_MECHANISM, client, () -> CompletableFuture.completedFuture(Session.PLAINTEXT_CLIENT));
+    }
+
+    @Override
+    public CompletionStage<Session> refuse(String problem, InetSocketAddress client) {
+        return reject(NO_MECHANISM, client, problem);
+    }
+
     private CompletionStage<Session> byPassword(String credentials, InetSocketAddress client) {
         Optional<Basic> parsed = parseBasic(credentials);
         if (parsed.isEmpty()) {

@@ -21,6 +21,7 @@ import java.util.function.Supplier;
  *   <li>CREATE on the cluster allows creating any topic for which no rule denies it.
  *   <li>WRITE on any topic allows IDEMPOTENT_WRITE on the cluster (KIP-679).
  *   <li>READ on a dead-letter topic also needs READ on its source, because it holds copies of the source's records.
+ *   <li>The anonymous principal is never a super user. Of the rules for all users, only DENY rules apply to it.
  *   <li>Only the rules for the cluster apply to internal topics.
  *   <li>Brokers may perform CLUSTER_ACTION and nothing else. No user may perform it, not even a super user.
  * </ul>
@@ -54,7 +55,7 @@ public final class AclAuthorizer implements Authorizer {
     public AclDecision decide(Principal principal, InetSocketAddress client, Operation operation, Resource resource) {
         if (operation == Operation.CLUSTER_ACTION) {
             return principal.type().equals(Principal.BROKER) ? BROKER : AclDecision.NO_RULE;
-        } else if (!isAuthenticatedUser(principal)) {
+        } else if (!principal.type().equals(Principal.USER)) {
             return AclDecision.NO_RULE;
         } else if (isSuperUser(principal)) {
             return AclDecision.SUPER_USER;

@@ -61,6 +61,13 @@ final class AclIndex {
                 found = strongest(found, patterns.prefixes.get(name.substring(0, length)), operation);
             }
         }
+        // A principal's own rules come first, so an ALLOW rule for all users is found only if none of them matches.
+        if (found != null
+                && principal.equals(Principal.ANONYMOUS)
+                && found.permission() == Acl.Permission.ALLOW
+                && found.principal().equals(Principal.ANY_USER)) {
+            return AclDecision.NO_RULE;
+        }
         return found == null ? AclDecision.NO_RULE : AclDecision.of(found);
     }
 

@@ -66,7 +66,7 @@ public final class BrokerTls implements AutoCloseable {
 
     private final SecuritySettings.Tls settings;
     private final int brokerId;
-    private final String advertisedHost;
+    private final BrokerSettings.ClientListener listeners;
     private final ScheduledExecutorService reloader = Executors.newSingleThreadScheduledExecutor(task -> {
         Thread thread = new Thread(task, "tls-reload");
         thread.setDaemon(true);
@@ -81,10 +81,11 @@ public final class BrokerTls implements AutoCloseable {
     private volatile TlsContexts current;
     private volatile Optional<String> reloadFailure = Optional.empty();
 
-    private BrokerTls(SecuritySettings.Tls settings, int brokerId, String advertisedHost, Path dataDirectory) {
+    private BrokerTls(
+            SecuritySettings.Tls settings, int brokerId, BrokerSettings.ClientListener listeners, Path dataDirectory) {
         this.settings = settings;
         this.brokerId = brokerId;
-        this.advertisedHost = advertisedHost;
+        this.listeners = listeners;
         this.revocations = new RevocationList(dataDirectory);
         this.current = load(settings, brokerId, revocations::contains);
     }
@@ -97,11 +98,7 @@ public final class BrokerTls implements AutoCloseable {
      */
     public static Optional<BrokerTls> open(BrokerSettings settings) {
         return settings.security().tls().map(files -> {
-            BrokerTls tls = new BrokerTls(
-                    files,
-                    settings.brokerId(),
-                    settings.clientListener().advertised().host(),
-                    settings.dataDir());
+            BrokerTls tls = new BrokerTls(files, settings.brokerId(), settings.clientListener(), settings.dataDir());
             tls.logLoaded();
             long millis = files.reloadInterval().toMillis();
             var unused = tls.reloader.scheduleWithFixedDelay(tls::reload, millis, millis, TimeUnit.MILLISECONDS);
@@ -111,9 +108,31 @@ public final class BrokerTls implements AutoCloseable {
         });
     }
 
-    /** Throws a {@link StartupException} if {@link #open} would. */
+    /** Throws a {@link StartupException} if {@link #open} would, or if the certificate lacks a listener's host. */
     public static void check(BrokerSettings settings) {
-        settings.security().tls().ifPresent(files -> load(files, settings.brokerId(), id -> false));
+        settings.security()
+                .tls()
+                .map(files -> load(files, settings.brokerId(), id -> false))
+                .flatMap(loaded -> uncoveredListener(loaded, settings.clientListener()))
+                .ifPresent(problem -> {
+                    throw new StartupException(problem);
+                });
+    }
+
+    private static Optional<String> uncoveredListener(TlsContexts loaded, BrokerSettings.ClientListener listeners) {
+        return listeners.named().stream()
+                .filter(listener -> listener.security().usesTls())
+                .flatMap(listener ->
+                        uncovered(loaded, listener.advertised().host(), listener.key("advertised-host")).stream())
+                .findFirst();
+    }
+
+    private static Optional<String> uncovered(TlsContexts loaded, String host, String key) {
+        List<String> hosts = CertificateIdentity.hosts(loaded.files().identity().certificate());
+        return hosts.stream().anyMatch(name -> covers(name, host))
+                ? Optional.empty()
+                : Optional.of("The TLS certificate is valid for " + hosts + ", but not for the advertised host " + host
+                        + ", so clients will reject it. Issue a certificate for that host, or change millrace." + key);
     }
 
     private static TlsContexts load(SecuritySettings.Tls settings, int brokerId, Predicate<CertificateId> isRevoked) {
@@ -248,13 +267,9 @@ public final class BrokerTls implements AutoCloseable {
                 own.getSerialNumber().toString(16),
                 hosts,
                 expiry);
-        if (hosts.stream().noneMatch(name -> covers(name, advertisedHost))) {
-            LOG.warn(
-                    "The TLS certificate is valid for {}, but not for the advertised host {}, so clients will reject"
-                            + " it. Issue a certificate for that host, or change millrace.client.advertised-host",
-                    hosts,
-                    advertisedHost);
-        }
+        uncovered(current, listeners.advertised().host(), "client.advertised-host")
+                .ifPresent(LOG::warn);
+        uncoveredListener(current, listeners).ifPresent(LOG::warn);
     }
 
     /** Returns whether a subject alternative name matches a host (RFC 6125). It performs no DNS lookup. */

@@ -1894,11 +1894,18 @@ components:
           type: array
           items:
             type: object
-            required: [id, client, http, rack, alive, state, capacityPercent, replicas]
+            required: [id, client, listeners, http, rack, alive, state, capacityPercent, replicas]
             additionalProperties: false
             properties:
               id: {$ref: "#/components/schemas/Broker"}
-              client: {type: string, description: The host:port of the gRPC API}
+              client: {type: string, description: The host:port of the default client listener}
+              listeners:
+                description: The other client listeners (millrace.listeners)
+                type: array
+                items:
+                  type: object
+                  additionalProperties: false
+                  properties: {name: {type: string}, address: {type: string}, securityProtocol: {type: string}}
               http: {type: string, description: The host:port of this API}
               rack: {$ref: "#/components/schemas/MaybeText"}
               alive: {type: boolean}

@@ -8,6 +8,7 @@ import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.ListenerEndpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -85,7 +86,8 @@ class ReassignmentConversionsTest {
 
     @Test
     void drainReportsBlockedReason() {
-        assertThat(ReassignmentConversions.brokers(metadata(2), new LeaderView(), broker -> true, topic -> true)
+        assertThat(ReassignmentConversions.brokers(
+                                metadata(2), new LeaderView(), broker -> true, topic -> true, ListenerEndpoint.DEFAULT)
                         .getBrokersList())
                 .extracting(BrokerState::getDraining, BrokerState::getBlockedReason)
                 .containsExactly(

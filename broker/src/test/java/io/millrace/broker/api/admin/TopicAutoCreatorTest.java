@@ -32,7 +32,7 @@ class TopicAutoCreatorTest {
 
         @Override
         public boolean isSuperUser(Principal principal) {
-            return false;
+            return true; // exempt from fair shares
         }
     };
 

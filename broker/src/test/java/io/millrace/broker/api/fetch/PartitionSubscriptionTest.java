@@ -84,7 +84,7 @@ class PartitionSubscriptionTest {
             new LeaderView(),
             KIT.<LeaderDirectory.Command>createTestProbe().ref(),
             this::respond,
-            broker -> Optional.empty(),
+            (broker, listener) -> Optional.empty(),
             PartitionSubscriptionTest::nowMillis));
     private final ResponseMemoryPool memory = new ResponseMemoryPool(() -> 64 << 20);
     private final FetchApi fetchApi = new FetchApi(
@@ -97,7 +97,7 @@ class PartitionSubscriptionTest {
                     () -> Long.MAX_VALUE,
                     () -> 100,
                     RequestListener.NONE),
-            new LeaderHints(new LeaderView(), 1, broker -> false),
+            new LeaderHints(new LeaderView(), 1, broker -> false, () -> ClusterMetadata.EMPTY),
             new RequestTimeouts(
                     SettingsLoader.load(Optional.empty(), Map.of(), Map.of("millrace.client.request-timeout", "100 ms"))
                             .clientListener()),

@@ -401,7 +401,7 @@ class KafkaConnectionTest {
         send(encode(new SaslHandshakeRequestData().setMechanism("PLAIN"), 1, 1));
 
         var response = receive(SaslHandshakeResponseData.class, ApiKeys.SASL_HANDSHAKE, 1, 1);
-        assertThat(response.errorCode()).isEqualTo(Errors.UNSUPPORTED_SASL_MECHANISM.code());
+        assertThat(response.errorCode()).isEqualTo(Errors.ILLEGAL_SASL_STATE.code());
         assertThat(response.mechanisms()).isEmpty();
         assertClosed(CloseCause.NOT_AUTHENTICATED);
     }

@@ -246,7 +246,12 @@ class ClientTlsTest implements ClientProtocol {
     private EmbeddedChannel accept(Optional<ClientTls> clientTls) {
         EmbeddedChannel server = new EmbeddedChannel();
         server.freezeTime();
-        registry.accept(server, new InetSocketAddress(InetAddress.getLoopbackAddress(), 1), List.of(this), clientTls);
+        registry.accept(
+                server,
+                new InetSocketAddress(InetAddress.getLoopbackAddress(), 1),
+                List.of(this),
+                clientTls,
+                Optional.empty());
         return server;
     }
 

@@ -144,6 +144,19 @@ class AclAuthorizerTest {
     }
 
     @Test
+    void anonymousCallerHasItsOwnRulesAndTheDenialsOfAllUsers() {
+        setRules(List.of(
+                Acl.allow(Principal.ANY_USER, ALL, Resource.topic("a")),
+                Acl.allow(Principal.ANONYMOUS, ALL, Resource.topic("*")),
+                Acl.deny(Principal.ANY_USER, ALL, Resource.topic("b"))));
+
+        assertThat(authorizer.allows(Principal.ANONYMOUS, CLIENT, ALTER, Resource.topic("a")))
+                .isTrue();
+        assertThat(authorizer.allows(Principal.ANONYMOUS, CLIENT, ALTER, Resource.topic("b")))
+                .isFalse();
+    }
+
+    @Test
     void ruleForAllUsersExcludesBrokersAndAnonymousCallers() {
         setRules(List.of(Acl.allow(Principal.ANY_USER, ALL, Resource.CLUSTER)));
 

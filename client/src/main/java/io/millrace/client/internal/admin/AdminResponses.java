@@ -92,13 +92,20 @@ final class AdminResponses {
                 broker.getId(),
                 new HostPort(broker.getHost(), broker.getPort()),
                 HostPort.format(broker.getHttpHost(), broker.getHttpPort()),
-                broker.getAlive());
+                broker.getAlive(),
+                broker.getListenersList().stream()
+                        .map(one -> new ClusterDescription.ListenerDescription(
+                                one.getName(), new HostPort(one.getHost(), one.getPort()), one.getSecurityProtocol()))
+                        .toList());
     }
 
     static BrokerListing brokerListing(BrokerState state) {
         return new BrokerListing(
                 state.getBroker().getId(),
-                new HostPort(state.getBroker().getHost(), state.getBroker().getPort()),
+                state.getBroker().getHost().isEmpty()
+                        ? null
+                        : new HostPort(
+                                state.getBroker().getHost(), state.getBroker().getPort()),
                 state.getBroker().getAlive(),
                 state.getDraining(),
                 Optional.of(state.getRack()).filter(rack -> !rack.isEmpty()),

@@ -16,18 +16,11 @@ import org.jspecify.annotations.Nullable;
 public record ClientSecurity(@Nullable ClientTls tls, @Nullable CredentialsProvider credentials) {
     public static final ClientSecurity PLAINTEXT = new ClientSecurity(null, null);
 
-    public ClientSecurity {
-        if (tls == null && credentials != null) {
-            throw new IllegalArgumentException(
-                    "credentials require TLS, because they would be sent in clear text; also call tls() on the builder");
-        }
-    }
-
     /**
      * Reads the certificate files.
      *
      * @param executor runs the token supplier, which may block
-     * @throws IllegalArgumentException if a file is unusable, or there are credentials without TLS
+     * @throws IllegalArgumentException if a file is unusable
      */
     public static ClientSecurity of(@Nullable TlsSettings tls, @Nullable Credentials credentials, Executor executor) {
         return new ClientSecurity(
@@ -38,9 +31,10 @@ public record ClientSecurity(@Nullable ClientTls tls, @Nullable CredentialsProvi
     /** Configures a gRPC channel. */
     public NettyChannelBuilder applyTo(NettyChannelBuilder channel) {
         if (tls == null) {
-            return channel.usePlaintext();
+            channel.usePlaintext();
+        } else {
+            channel.sslContext(new GrpcSslContext(tls));
         }
-        channel.sslContext(new GrpcSslContext(tls));
         return credentials == null ? channel : channel.intercept(credentials);
     }
 

@@ -8,7 +8,6 @@ import akka.japi.Pair;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.grpc.Status;
-import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
@@ -18,7 +17,6 @@ import io.millrace.broker.security.Session;
 import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.ReceiveMemoryPool;
-import io.millrace.protocol.security.Principal;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -95,7 +93,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
     /** A proxy can send the calls of different principals over one connection. */
     private Object memoryHolder() {
         Session caller = session;
-        return caller == null || caller.principal().equals(Principal.ANONYMOUS)
+        return caller == null || caller.equals(Session.ANONYMOUS)
                 ? client.memoryHolder()
                 : caller.principal().toString();
     }
@@ -177,7 +175,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
 
     private void invokeWhenAuthenticated(GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
         pendingInvocation = authenticated -> {
-            RequestContext caller = RequestContext.of(authenticated, new ConnectionId(client.remoteAddress()));
+            RequestContext caller = client.contextOf(authenticated);
             Tenant tenant = caller.tenant(options.authenticator());
             queuedHandler.set(() -> invoke(method, caller, request, entity));
             if (!transport.submit(tenant, queuedHandler)) {

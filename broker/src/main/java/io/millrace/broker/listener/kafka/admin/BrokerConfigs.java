@@ -5,8 +5,10 @@ import io.millrace.broker.api.admin.TopicSettingValue;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.ConfiguredValue;
 import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.config.NamedListener;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.partition.raft.log.Retention;
+import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
@@ -16,6 +18,7 @@ import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSo
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigType;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
@@ -24,6 +27,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The broker's settings as Kafka configs. A setting appears under Kafka's name if it has one, and otherwise under its
@@ -54,6 +58,17 @@ final class BrokerConfigs {
             new Alias("node.id", ConfigType.INT, "broker-id", BrokerSettings::brokerId),
             new Alias(
                     "broker.rack", ConfigType.STRING, "rack", now -> now.rack().orElse("")),
+            new Alias("listeners", ConfigType.LIST, "client.port", now -> listeners(now, one -> "//" + one.address())),
+            new Alias(
+                    "advertised.listeners",
+                    ConfigType.LIST,
+                    "client.advertised-host",
+                    now -> listeners(now, one -> "//" + one.advertised())),
+            new Alias(
+                    "listener.security.protocol.map",
+                    ConfigType.STRING,
+                    "security.enabled",
+                    now -> listeners(now, NamedListener::security)),
             new Alias("log.dirs", ConfigType.LIST, "data-dir", now -> now.dataDir()
                     .toAbsolutePath()),
             new Alias(
@@ -251,6 +266,16 @@ final class BrokerConfigs {
     private static DescribeConfigsResourceResult fixed(String name, Object value, ConfigType type) {
         return ConfigHandlers.config(name, value.toString(), ConfigSource.DEFAULT_CONFIG, type)
                 .setReadOnly(true);
+    }
+
+    /** Returns {@code NAME:value} for each listener, the default one first. */
+    private static String listeners(BrokerSettings now, Function<NamedListener, ?> value) {
+        BrokerSettings.ClientListener client = now.clientListener();
+        ListenerSecurity security = now.security().enabled() ? ListenerSecurity.SASL_SSL : ListenerSecurity.PLAINTEXT;
+        var first = new NamedListener(NamedListener.DEFAULT, client.address(), client.advertised(), security);
+        return Stream.concat(Stream.of(first), client.named().stream())
+                .map(one -> one.name().toUpperCase(Locale.ROOT) + ":" + value.apply(one))
+                .collect(Collectors.joining(","));
     }
 
     private static long limit(long value) {

@@ -131,7 +131,7 @@ final class ConfigHandlers {
                 .thenApply(described -> broker.isEmpty()
                         ? brokers.ofScope(broker)
                         : brokers.ofBroker(
-                                described, apis.metadata().cluster().brokers().size()));
+                                described, apis.metadata().brokerCount()));
     }
 
     private List<DescribeConfigsResourceResult> topicConfigs(String topic, RequestContext context) {

@@ -90,7 +90,7 @@ final class FetchHandler {
                     for (int i = 0; i < slots.size(); i++) {
                         fill(slots.get(i), fetched.partitions().get(i), request.version(), leaders);
                     }
-                    routing.nodes(leaders).forEach(node -> response.nodeEndpoints()
+                    routing.nodes(leaders, request.context()).forEach(node -> response.nodeEndpoints()
                             .add(new FetchResponseData.NodeEndpoint()
                                     .setNodeId(node.id())
                                     .setHost(node.host())

@@ -33,11 +33,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The handler of Metadata and DescribeCluster. */
 final class MetadataHandler {
+    private static final int LISTENER_NOT_FOUND_VERSION = 6;
     private static final int TOPIC_IDS_VERSION = 12;
     private static final int ENDPOINT_TYPE_BROKERS = 1;
     private static final int ENDPOINT_TYPE_CONTROLLERS = 2;
@@ -121,7 +122,7 @@ final class MetadataHandler {
     /** Most versions have no error for a broker that is not ready. After a disconnect, a client tries another one. */
     private void requireReady(KafkaRequest request) {
         try {
-            var unused = metadata.cluster();
+            var unused = metadata.cluster(request.context());
         } catch (ApiException notReady) {
             request.closeConnection("it requested metadata, which this broker has not loaded yet");
             throw notReady;
@@ -208,11 +209,8 @@ final class MetadataHandler {
     }
 
     private MetadataResponseData response(MetadataRequestData data, KafkaRequest request, List<Described> topics) {
-        MetadataApi.Cluster cluster = metadata.cluster();
-        Set<Integer> alive = cluster.brokers().stream()
-                .filter(MetadataApi.Node::alive)
-                .map(MetadataApi.Node::id)
-                .collect(Collectors.toCollection(HashSet::new));
+        MetadataApi.Cluster cluster = metadata.cluster(request.context());
+        Set<Integer> alive = new HashSet<>(cluster.alive());
         // A leader can be serving before the failure detector reports its broker as alive.
         topics.stream()
                 .map(Described::topic)
@@ -250,9 +248,26 @@ final class MetadataHandler {
             }
             response.topics().add(described.entry());
         }
+        if (alive.stream().anyMatch(id -> response.brokers().find(id) == null)) {
+            markMissingListeners(response, request.version());
+        }
         return data.includeClusterAuthorizedOperations()
                 ? response.setClusterAuthorizedOperations(clusterOperations(request))
                 : response;
+    }
+
+    /** Reports the brokers that lack the client's listener as offline, and their partitions as leaderless. */
+    private static void markMissingListeners(MetadataResponseData response, int version) {
+        Errors error = version >= LISTENER_NOT_FOUND_VERSION ? Errors.LISTENER_NOT_FOUND : Errors.LEADER_NOT_AVAILABLE;
+        Predicate<Integer> omitted = id -> response.brokers().find(id) == null;
+        response.topics().stream().flatMap(topic -> topic.partitions().stream()).forEach(partition -> {
+            partition.setOfflineReplicas(partition.replicaNodes().stream()
+                    .filter(omitted.or(partition.offlineReplicas()::contains))
+                    .toList());
+            if (partition.leaderId() >= 0 && omitted.test(partition.leaderId())) {
+                partition.setErrorCode(error.code()).setLeaderId(-1);
+            }
+        });
     }
 
     private static boolean hasOnlyLeaderlessPartitions(List<Described> topics) {
@@ -295,7 +310,7 @@ final class MetadataHandler {
                     .setErrorMessage("Millrace has only broker endpoints. Connect with bootstrap.servers."));
         }
         requireReady(request);
-        MetadataApi.Cluster cluster = metadata.cluster();
+        MetadataApi.Cluster cluster = metadata.cluster(request.context());
         response.setClusterId(cluster.id()).setControllerId(cluster.controllerId());
         cluster.brokers().stream()
                 .filter(node -> node.alive() || data.includeFencedBrokers())

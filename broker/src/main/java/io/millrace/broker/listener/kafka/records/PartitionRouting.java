@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka.records;
 import io.millrace.broker.api.fetch.LeaderReadApi;
 import io.millrace.broker.api.metadata.MetadataApi;
 import io.millrace.broker.api.metadata.MetadataApi.CurrentLeader;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.TopicIds;
@@ -31,11 +32,11 @@ record PartitionRouting(MetadataApi metadata, TopicIds ids) {
         return metadata.awaitElection(() -> metadata.leader(topic, partition).isPresent());
     }
 
-    /** Returns the brokers with these ids. */
-    Stream<MetadataApi.Node> nodes(Set<Integer> brokers) {
+    /** Returns the brokers with these ids that have the caller's listener. */
+    Stream<MetadataApi.Node> nodes(Set<Integer> brokers, RequestContext caller) {
         return brokers.isEmpty()
                 ? Stream.empty()
-                : metadata.cluster().brokers().stream().filter(node -> brokers.contains(node.id()));
+                : metadata.cluster(caller).brokers().stream().filter(node -> brokers.contains(node.id()));
     }
 
     /**

@@ -107,7 +107,7 @@ final class ProduceHandler {
                     if (!acknowledged) {
                         omitResponse(response, request);
                     }
-                    addLeaderEndpoints(response);
+                    addLeaderEndpoints(response, request);
                     return response.setThrottleTimeMs(ThrottleTime.of(
                             request.version() >= CLIENT_PAUSES_VERSION,
                             waitedMillis.get(),
@@ -228,12 +228,12 @@ final class ProduceHandler {
                         "its request with acks=0 failed with " + Errors.forCode(failed.errorCode())));
     }
 
-    private void addLeaderEndpoints(ProduceResponseData response) {
+    private void addLeaderEndpoints(ProduceResponseData response, KafkaRequest request) {
         Set<Integer> leaders = partitions(response)
                 .map(partition -> partition.currentLeader().leaderId())
                 .filter(leader -> leader >= 0)
                 .collect(Collectors.toSet());
-        routing.nodes(leaders).forEach(node -> response.nodeEndpoints()
+        routing.nodes(leaders, request.context()).forEach(node -> response.nodeEndpoints()
                 .add(new ProduceResponseData.NodeEndpoint()
                         .setNodeId(node.id())
                         .setHost(node.host())

@@ -9,7 +9,9 @@ import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.security.Session;
 import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.partition.net.ClientText;
+import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.shaded.kafka.common.message.SaslAuthenticateRequestData;
 import io.millrace.shaded.kafka.common.message.SaslAuthenticateResponseData;
 import io.millrace.shaded.kafka.common.message.SaslHandshakeRequestData;
@@ -84,6 +86,18 @@ public final class KafkaAuthenticator {
         return session.isAuthenticated();
     }
 
+    /** Returns whether the client can be identified without SASL. */
+    public boolean isSaslOptional() {
+        boolean hasCertificate =
+                connection.tlsSession().flatMap(BrokerTls::certificateOf).isPresent();
+        return !authenticator.isEnabled()
+                || connection
+                        .security()
+                        .map(security ->
+                                security == ListenerSecurity.PLAINTEXT || (!security.usesSasl() && hasCertificate))
+                        .orElse(hasCertificate);
+    }
+
     public boolean expectsRawToken() {
         return state == State.RAW_TOKENS;
     }
@@ -114,27 +128,31 @@ public final class KafkaAuthenticator {
         return apiKey == ApiKeys.SASL_HANDSHAKE.id || apiKey == ApiKeys.SASL_AUTHENTICATE.id;
     }
 
-    /** Identifies the client by its certificate, or as anonymous if security is off. */
+    /** Identifies the client by its certificate, or as anonymous on a PLAINTEXT listener. */
     public CompletionStage<Void> authenticateWithoutSasl() {
-        return closeOnFailure(authenticator
-                .authenticate("", connection.tlsSession(), connection.remoteAddress())
-                .thenCompose(this::accept));
+        return closeOnFailure(connection.authenticate(authenticator, "").thenCompose(this::accept));
     }
 
     private CompletionStage<SaslHandshakeResponseData> onHandshake(
             SaslHandshakeRequestData data, KafkaRequest request) {
-        List<String> enabled = authenticator.isEnabled() ? SaslMechanisms.NAMES : List.of();
+        boolean usesSasl = connection.security().map(ListenerSecurity::usesSasl).orElse(authenticator.isEnabled());
+        List<String> enabled = usesSasl ? SaslMechanisms.NAMES : List.of();
         boolean isReauthentication =
                 state == State.AUTHENTICATED && request.version() > 0 && mechanism.equals(data.mechanism());
         Errors error = Errors.NONE;
-        if (!enabled.contains(data.mechanism())) {
+        if (!usesSasl) {
+            error = Errors.ILLEGAL_SASL_STATE;
+            closeAfterResponse(
+                    request,
+                    "it started SASL, but the port has no SASL (" + connection.securitySetting()
+                            + "). Use security.protocol="
+                            + connection.security().orElse(ListenerSecurity.PLAINTEXT));
+        } else if (!enabled.contains(data.mechanism())) {
             error = Errors.UNSUPPORTED_SASL_MECHANISM;
             closeAfterResponse(
                     request,
-                    enabled.isEmpty()
-                            ? "it started SASL, but millrace.security.enabled is off. Use security.protocol=PLAINTEXT"
-                            : "it requested the SASL mechanism '" + ClientText.escape(data.mechanism())
-                                    + "', which is not one of " + enabled);
+                    "it requested the SASL mechanism '" + ClientText.escape(data.mechanism())
+                            + "', which is not one of " + enabled);
         } else if (state != State.INITIAL && !isReauthentication) {
             error = Errors.ILLEGAL_SASL_STATE;
             closeAfterResponse(request, "it sent an unexpected SaslHandshake");
