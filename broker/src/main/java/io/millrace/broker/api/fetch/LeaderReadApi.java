@@ -154,7 +154,7 @@ public final class LeaderReadApi {
                         .topic()));
         Map<PartitionKey, ReplicaSelector.Selection> selections = new HashMap<>();
         List<MultiPartitionFetch.FetchSpec> specs =
-                positions.stream().map(at -> spec(at, denied, selections)).toList();
+                positions.stream().map(at -> spec(at, denied, selections, context.caller())).toList();
         boolean redirects = selections.values().stream()
                 .anyMatch(selection -> selection.preferred().isPresent());
         ReadLimits limits = new ReadLimits(
@@ -190,11 +190,11 @@ public final class LeaderReadApi {
     }
 
     private MultiPartitionFetch.FetchSpec spec(
-            Position at, Map<String, ApiError> denied, Map<PartitionKey, ReplicaSelector.Selection> selections) {
+            Position at, Map<String, ApiError> denied, Map<PartitionKey, ReplicaSelector.Selection> selections, RequestContext caller) {
         PartitionTarget target = null;
         ApiError problem = null;
         try {
-            ReplicaSelector.Selection selection = resolve(at.source(), at.rack(), denied);
+            ReplicaSelector.Selection selection = resolve(at.source(), at.rack(), denied, caller);
             var unused = topics.readableTopic(at.source().topic());
             target = selection.target();
             selections.put(target.key(), selection);
@@ -243,7 +243,7 @@ public final class LeaderReadApi {
         ReadWindow window = new ReadWindow(0);
         List<CompletableFuture<Found>> results = lookups.stream()
                 .map(lookup -> window.submit(() -> {
-                            var led = resolve(lookup.source(), Optional.empty(), denied);
+                            var led = resolve(lookup.source(), Optional.empty(), denied, caller);
                             return new OffsetSearch(
                                             led.epoch(),
                                             ReadMode.leader(lookup.readCommitted()),
@@ -260,11 +260,11 @@ public final class LeaderReadApi {
                         done -> results.stream().map(CompletableFuture::join).toList(), backend.executor());
     }
 
-    private ReplicaSelector.Selection resolve(Source source, Optional<String> rack, Map<String, ApiError> denied) {
+    private ReplicaSelector.Selection resolve(Source source, Optional<String> rack, Map<String, ApiError> denied, RequestContext caller) {
         ApiError denial = denied.get(source.topic());
         if (denial != null) {
             throw denial.asException();
         }
-        return replicas.select(source, rack);
+        return replicas.select(source, rack, caller);
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.error.ApiError;
@@ -31,7 +32,7 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
      * @param rack present if the client can read from followers; the empty string if it has no rack
      * @throws io.millrace.broker.error.ApiException NO_LEADER if this broker must not serve the client
      */
-    Selection select(LeaderReadApi.Source source, Optional<String> rack) {
+    Selection select(LeaderReadApi.Source source, Optional<String> rack, RequestContext caller) {
         TopicMetadata topic = topics.topic(source.topic());
         PartitionTarget target = topics.partition(topic, source.partition());
         Leader leader = leaders.advertisedLeader(target.key()).orElse(null);
@@ -43,12 +44,12 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
                         target,
                         leader.broker(),
                         (int) leader.term(),
-                        preferred(topic, target.partition(), isInSync, rack.orElse("")));
+                        preferred(topic, target.partition(), isInSync.and(broker -> leaders.endpoint(broker, caller).isPresent()), rack.orElse("")));
             } else if (rack.isPresent() && isInSync.test(leaders.broker())) {
                 return new Selection(target, leader.broker(), (int) leader.term(), OptionalInt.empty());
             }
         }
-        throw new ApiError.NoLeader(target.topic(), target.partition(), leaders.remoteLeader(target), Optional.empty())
+        throw new ApiError.NoLeader(target.topic(), target.partition(), leaders.remoteLeader(target, caller), Optional.empty())
                 .asException();
     }
 

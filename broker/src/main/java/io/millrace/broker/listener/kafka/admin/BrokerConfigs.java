@@ -95,7 +95,7 @@ final class BrokerConfigs {
                     "auto.leader.rebalance.enable",
                     ConfigType.BOOLEAN,
                     "leader-balance.enabled",
-                    now -> now.leaderBalance().balancer().isPresent()),
+                    now -> now.leaderBalance().isEnabled()),
             new Alias(
                     "offsets.retention.minutes",
                     ConfigType.INT,
