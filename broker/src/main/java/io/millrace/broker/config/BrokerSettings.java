@@ -205,7 +205,11 @@ public record BrokerSettings(
      * @param cycleInterval the interval between the controller's balancing cycles
      * @param balancer empty if leaders are transferred only on request
      */
-    public record LeaderBalance(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) { public boolean isEnabled() { return balancer.isPresent(); } }
+    public record LeaderBalance(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) {
+        public boolean isEnabled() {
+            return balancer.isPresent();
+        }
+    }
 
     /**
      * The settings of the HTTP listener.

@@ -153,8 +153,9 @@ public final class LeaderReadApi {
                 context.caller(), Operation.READ, positions.stream().map(at -> at.source()
                         .topic()));
         Map<PartitionKey, ReplicaSelector.Selection> selections = new HashMap<>();
-        List<MultiPartitionFetch.FetchSpec> specs =
-                positions.stream().map(at -> spec(at, denied, selections, context.caller())).toList();
+        List<MultiPartitionFetch.FetchSpec> specs = positions.stream()
+                .map(at -> spec(at, denied, selections, context.caller()))
+                .toList();
         boolean redirects = selections.values().stream()
                 .anyMatch(selection -> selection.preferred().isPresent());
         ReadLimits limits = new ReadLimits(
@@ -190,7 +191,10 @@ public final class LeaderReadApi {
     }
 
     private MultiPartitionFetch.FetchSpec spec(
-            Position at, Map<String, ApiError> denied, Map<PartitionKey, ReplicaSelector.Selection> selections, RequestContext caller) {
+            Position at,
+            Map<String, ApiError> denied,
+            Map<PartitionKey, ReplicaSelector.Selection> selections,
+            RequestContext caller) {
         PartitionTarget target = null;
         ApiError problem = null;
         try {
@@ -260,7 +264,8 @@ public final class LeaderReadApi {
                         done -> results.stream().map(CompletableFuture::join).toList(), backend.executor());
     }
 
-    private ReplicaSelector.Selection resolve(Source source, Optional<String> rack, Map<String, ApiError> denied, RequestContext caller) {
+    private ReplicaSelector.Selection resolve(
+            Source source, Optional<String> rack, Map<String, ApiError> denied, RequestContext caller) {
         ApiError denial = denied.get(source.topic());
         if (denial != null) {
             throw denial.asException();

@@ -1,8 +1,8 @@
 package io.millrace.broker.api.fetch;
 
-import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.api.metadata.LeaderHints;
 import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.PartitionTarget;
@@ -44,12 +44,18 @@ public record ReplicaSelector(TopicLookup topics, LeaderHints leaders, BooleanSu
                         target,
                         leader.broker(),
                         (int) leader.term(),
-                        preferred(topic, target.partition(), isInSync.and(broker -> leaders.endpoint(broker, caller).isPresent()), rack.orElse("")));
+                        preferred(
+                                topic,
+                                target.partition(),
+                                isInSync.and(broker ->
+                                        leaders.endpoint(broker, caller).isPresent()),
+                                rack.orElse("")));
             } else if (rack.isPresent() && isInSync.test(leaders.broker())) {
                 return new Selection(target, leader.broker(), (int) leader.term(), OptionalInt.empty());
             }
         }
-        throw new ApiError.NoLeader(target.topic(), target.partition(), leaders.remoteLeader(target, caller), Optional.empty())
+        throw new ApiError.NoLeader(
+                        target.topic(), target.partition(), leaders.remoteLeader(target, caller), Optional.empty())
                 .asException();
     }
 

@@ -130,8 +130,7 @@ final class ConfigHandlers {
         return describeBroker(context)
                 .thenApply(described -> broker.isEmpty()
                         ? brokers.ofScope(broker)
-                        : brokers.ofBroker(
-                                described, apis.metadata().brokerCount()));
+                        : brokers.ofBroker(described, apis.metadata().brokerCount()));
     }
 
     private List<DescribeConfigsResourceResult> topicConfigs(String topic, RequestContext context) {
