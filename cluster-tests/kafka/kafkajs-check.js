@@ -88,6 +88,15 @@ await new Promise((resolve, reject) => {
   reader.run({ eachMessage: async ({ message }) => visible.push(`${message.value}`) === 2 && resolve() }).catch(reject);
 });
 assert.deepEqual(visible, ["first", "LAST"]);
+
+// One request of 14 MB: all partitions are on one broker.
+const wide = `${topic}-wide`;
+const replicas = [(await admin.describeCluster()).brokers[0].nodeId];
+const replicaAssignment = Array.from({ length: 18 }, (_, partition) => ({ partition, replicas }));
+assert.ok(await admin.createTopics({ topics: [{ topic: wide, replicaAssignment }] }));
+await plain.send({ topic: wide, messages: Array(1440).fill({ value: "x".repeat(10_000) }) });
+assert.deepEqual((await admin.fetchTopicOffsets(wide)).map(({ high }) => high), Array(18).fill("80"));
+await admin.deleteTopics({ topics: [wide] });
 await Promise.all([reader, plain, ...writers].map((each) => each.disconnect()));
 
 await admin.deleteTopics({ topics: [topic, large] });

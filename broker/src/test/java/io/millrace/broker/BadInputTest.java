@@ -99,7 +99,7 @@ class BadInputTest extends SingleBrokerTestBase {
 
         assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
         assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(MIB));
+        assertThat(error.data()).containsEntry("limit_bytes", "1048588");
         assertThat(messages.produce(records(topic, 0, largest)).getBaseOffset()).isZero();
         assertThat(messages.fetch(fetch(topic, 0, 0).build())
                         .getRecords(0)
@@ -130,7 +130,7 @@ class BadInputTest extends SingleBrokerTestBase {
 
         assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
         assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(2 * MIB));
+        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(16 * MIB));
     }
 
     @Test
@@ -271,7 +271,7 @@ class BadInputTest extends SingleBrokerTestBase {
         GrpcError error = failure(() -> messages.produce(batches(topic, batch(Compression.ZSTD, "0".repeat(MIB)))));
 
         assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(MIB));
+        assertThat(error.data()).containsEntry("limit_bytes", "1048588");
     }
 
     @Test

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 @Tag("slow")
 class NativeProtocolServerTest extends SingleBrokerTestBase {
-    private static final int REQUEST_BYTES_MAX = 2 * MIB;
+    private static final int REQUEST_BYTES_MAX = 16 * MIB;
 
     private static ProduceStreamRequest produce(long id, ProduceRequest request) {
         return ProduceStreamRequest.newBuilder()

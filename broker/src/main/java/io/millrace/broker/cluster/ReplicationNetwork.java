@@ -38,7 +38,7 @@ public final class ReplicationNetwork {
         InetSocketAddress listen = new InetSocketAddress(cluster.bind().host(), cluster.bindReplicationPort());
         String outboundHost = settings.akka().getString(OUTBOUND_HOST);
         // The largest entry must fit, or it could never be replicated.
-        long largestFrameBytes = settings.decompressedBytesMax() + settings.decompressedBytesMax() / 4L;
+        long largestFrameBytes = Math.max(settings.decompressedBytesMax(), settings.requestBytesMax()) * 5L / 4;
         PeerConnections.Limits limits = new PeerConnections.Limits(
                 FRAME_BYTES_MAX,
                 QUEUE_BYTES_MAX,

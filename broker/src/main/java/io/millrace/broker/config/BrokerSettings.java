@@ -11,6 +11,7 @@ import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.protocol.record.RecordLimits;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -82,6 +83,19 @@ public record BrokerSettings(
         ControllerSettings.ReassignmentSettings reassignments,
         long reassignmentBytesPerSecond,
         Config akka) {
+
+    /** Returns the highest max.message.bytes that this broker can honour. */
+    public int topicMessageBytesMax() {
+        return Math.min(RecordLimits.bytesMax(requestBytesMax), Math.max(decompressedBytesMax, messageBytesMax));
+    }
+
+    /** Returns the size limit of a Kafka Produce request. It leaves a quarter of each pool for other requests. */
+    public int kafkaProduceBytesMax() {
+        long poolBytes = Math.min(
+                clientListener.limits().receiveBytesMax(),
+                Math.min(clientListener.connectionBytesMax(), clientListener.pendingBytesMax()));
+        return (int) Math.max(requestBytesMax, Math.min(100 << 20, poolBytes / 4 * 3));
+    }
 
     /** Returns the defaults of the topic settings that follow this broker's configuration. */
     public Map<TopicSetting, Long> topicSettingDefaults() {

@@ -10,6 +10,7 @@ import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
 import io.millrace.protocol.ByteSize;
+import io.millrace.protocol.record.RecordLimits;
 import java.io.IOException;
 import java.net.URL;
 import java.nio.file.Files;
@@ -26,6 +27,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** The loader that merges the sources of settings, and rejects unknown keys and unreadable files. */
 public final class SettingsLoader {
@@ -105,16 +107,39 @@ public final class SettingsLoader {
         Config fromFile = file.map(this::parseFile).orElse(ConfigFactory.empty());
         checkKeys(fromFile);
         try {
-            return fromOverrides(overrides)
+            Config given = fromOverrides(overrides)
                     .withFallback(fromEnvironment(environment))
-                    .withFallback(fromFile)
-                    .withFallback(defaultsForHeap(Runtime.getRuntime().maxMemory()))
+                    .withFallback(fromFile);
+            Config defaults = defaultsForHeap(Runtime.getRuntime().maxMemory())
                     .withFallback(millraceReferenceConfigs())
-                    .withFallback(reference)
+                    .withFallback(reference);
+            return given.withFallback(
+                            defaultRequestSize(given.withFallback(defaults).resolve()))
+                    .withFallback(defaults)
                     .resolve();
         } catch (ConfigException e) {
             problems.add(withoutCredentials(e));
             throw new InvalidSettingsException(problems);
+        }
+    }
+
+    /** Returns a lower default for max-request-size if the heap or a memory pool is too small for the usual one. */
+    private static Config defaultRequestSize(Config all) {
+        String key = "millrace.max-request-size";
+        try {
+            long fitting = Stream.of(
+                            "client.receive-memory",
+                            "client.pending-bytes",
+                            "client.connection-bytes",
+                            "client.response-memory",
+                            "partition.queue-bytes")
+                    .mapToLong(pool -> all.getBytes(ROOT + "." + pool))
+                    .reduce(Runtime.getRuntime().maxMemory() / 32, Math::min);
+            long bytes = Math.max(fitting, RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
+            return ConfigFactory.parseMap(
+                    bytes < all.getBytes(key) ? Map.of(key, bytes) : Map.of(), "default for the available memory");
+        } catch (ConfigException | IllegalArgumentException e) {
+            return ConfigFactory.empty(); // SettingsReader reports the invalid value.
         }
     }
 

@@ -56,17 +56,12 @@ final class SettingsReader {
         int brokerId = config.intBetween("broker-id", 0, NetworkSettingsReader.BROKER_ID_MAX);
         boolean brokerIdValid = config.problems().size() == problemsBefore;
         int messageBytesMax = (int) config.bytesBetween("max-message-size", KIB, 64 * MIB);
-        int requestBytesMax = (int) config.bytesBetween("max-request-size", KIB, 64 * MIB);
+        int requestBytesMax = (int) config.bytesBetween("max-request-size", KIB, 63 * MIB); // Clients accept 64 MiB.
         config.check(
-                requestBytesMax >= messageBytesMax,
+                requestBytesMax / KIB >= messageBytesMax / KIB, // The default is 12 bytes above 1 MiB.
                 "max-request-size",
                 "is smaller than millrace.max-message-size, so a message of that size could never be sent");
         long frameBytes = config.akkaBytes("akka.remote.artery.advanced.maximum-frame-size");
-        config.check(
-                requestBytesMax + FRAME_OVERHEAD <= frameBytes,
-                "max-request-size",
-                "must be at least 64 KiB less than akka.remote.artery.advanced.maximum-frame-size, which is "
-                        + frameBytes + " bytes");
         NetworkSettingsReader network = new NetworkSettingsReader(config);
         BrokerSettings.Cluster cluster = network.cluster(brokerId, brokerIdValid, frameBytes);
         BrokerSettings.ClientListener clientListener = network.clientListener(requestBytesMax);

@@ -29,7 +29,7 @@ class SettingsLoaderTest {
 
         assertThat(settings.brokerId()).isEqualTo(1);
         assertThat(settings.clientListener().address()).isEqualTo(new HostPort("127.0.0.1", 9092));
-        assertThat(settings.messageBytesMax()).isEqualTo(1 << 20);
+        assertThat(settings.messageBytesMax()).isEqualTo(1_048_588);
         assertThat(settings.cluster().seeds()).isEmpty();
         assertThat(settings.akka().getStringList("akka.cluster.roles")).containsExactly("broker-1");
     }
@@ -259,8 +259,8 @@ class SettingsLoaderTest {
 
     @ParameterizedTest
     @CsvSource({
-        "millrace.max-message-size, 3 MiB, max-request-size",
-        "millrace.max-request-size, 4 MiB, maximum-frame-size",
+        "millrace.max-message-size, 17 MiB, max-request-size",
+        "millrace.max-request-size, 40 MiB, queue-bytes",
         "millrace.raft.append-size, 5 MiB, maximum-frame-size",
         "millrace.partition.proposal-size, 5 MiB, maximum-frame-size",
         "millrace.partition.fetch-size, 5 MiB, maximum-frame-size",
@@ -349,5 +349,15 @@ class SettingsLoaderTest {
 
     private static Path write(Path directory, String text) throws IOException {
         return Files.writeString(directory.resolve("test.conf"), text);
+    }
+
+    @Test
+    void requestLimitsFollowTheMemoryPools() {
+        BrokerSettings small =
+                SettingsLoader.load(Optional.empty(), Map.of(), Map.of("millrace.client.connection-bytes", "8 MiB"));
+
+        assertThat(small.requestBytesMax()).isEqualTo(8 << 20);
+        assertThat(SettingsLoader.load(Optional.empty(), Map.of(), Map.of()).kafkaProduceBytesMax())
+                .isEqualTo(48 << 20);
     }
 }

@@ -68,8 +68,8 @@ public final class TopicCommands implements Runnable {
             flush.policy                     commit*   When to fsync: commit, interval, os
             flush.interval.ms                1000*     Time between fsyncs, with interval
             min.insync.replicas              1         In-sync replicas needed for writes
-            max.message.bytes                broker's  Maximum size of a record
-            max.decompressed.message.bytes   none      The same; the lower one applies
+            max.message.bytes                broker's  Maximum record or Kafka batch size
+            max.decompressed.message.bytes   none      Maximum uncompressed record size
             message.timestamp.type                     CreateTime (default), LogAppendTime
             message.timestamp.after.max.ms   3600000   How far ahead a timestamp may be
             message.timestamp.before.max.ms  none      How far behind a timestamp may be

@@ -69,12 +69,12 @@ public enum TopicSetting {
             "max.message.bytes",
             ints(1, Integer.MAX_VALUE),
             null,
-            "The maximum uncompressed size of a record. The broker's max-message-size also applies."),
+            "The maximum size of a Kafka client's batch as sent, and of any other uncompressed record."),
     MAX_DECOMPRESSED_MESSAGE_BYTES(
             "max.decompressed.message.bytes",
             ints(1, Integer.MAX_VALUE),
             "2147483639",
-            "The same limit as max.message.bytes. The lower of the two applies."),
+            "The maximum uncompressed size of a record, on all protocols."),
     MESSAGE_TIMESTAMP_TYPE(
             "message.timestamp.type",
             oneOf("CreateTime", "LogAppendTime"),

@@ -29,6 +29,7 @@ import static io.millrace.controller.metadata.TopicSetting.SEGMENT_BYTES;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
+import io.millrace.protocol.record.RecordLimits;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -38,7 +39,6 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -242,12 +242,20 @@ public final class TopicSettings {
         return (int) number(MIN_INSYNC_REPLICAS);
     }
 
-    /** Returns the size limit of a record, measured as a single-record batch, or empty for the broker's setting. */
-    public OptionalInt messageBytesMax() {
-        long limit = Math.min(
-                override(MAX_MESSAGE_BYTES).orElse(NO_LIMIT),
-                override(MAX_DECOMPRESSED_MESSAGE_BYTES).orElse(NO_LIMIT));
-        return limit == NO_LIMIT ? OptionalInt.empty() : OptionalInt.of((int) limit);
+    /** Returns the size limit of a record, measured as an uncompressed batch that contains only that record. */
+    public int messageBytesMax(int brokerDefault, int requestBytesMax) {
+        return Math.min(batchBytesMax(brokerDefault, requestBytesMax), decompressedMessageBytesMax(requestBytesMax));
+    }
+
+    /** Returns the size limit of a Kafka client's batch as it was sent. A stored value can exceed the request limit. */
+    public int batchBytesMax(int brokerDefault, int requestBytesMax) {
+        return (int)
+                Math.min(override(MAX_MESSAGE_BYTES).orElse(brokerDefault), RecordLimits.bytesMax(requestBytesMax));
+    }
+
+    /** Returns the size limit of one record in a Kafka client's batch, after decompression. */
+    public int decompressedMessageBytesMax(int requestBytesMax) {
+        return (int) Math.min(number(MAX_DECOMPRESSED_MESSAGE_BYTES), RecordLimits.bytesMax(requestBytesMax));
     }
 
     /** Returns whether the broker replaces the timestamps of records with its own time. */

@@ -73,7 +73,9 @@ class TopicSettingsTest {
 
     @Test
     void messageSizeCanBeLimited() {
-        assertThat(TopicSettings.DEFAULT.messageBytesMax()).isEmpty();
+        assertThat(TopicSettings.DEFAULT.messageBytesMax(100, 1_600)).isEqualTo(100);
+        assertThat(TopicSettings.of(Map.of("max.message.bytes", "9999")).messageBytesMax(100, 1_600))
+                .isEqualTo(1_500);
         assertThat(TopicSettings.of(Map.of("max.message.bytes", "1000")).toMap())
                 .containsEntry("max.message.bytes", "1000");
     }

@@ -34,6 +34,9 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     /** The largest ratio of buffer size to bytes received. A higher value copies less, but is cheaper to abuse. */
     private static final int GROWTH_FACTOR = 4;
 
+    /** A large frame keeps its turn while it arrives fast enough to be complete within this many seconds. */
+    private static final int TURN_SECONDS = 10;
+
     private static final byte[] EMPTY = new byte[0];
 
     /** What to do with a frame above the size limit. */
@@ -68,6 +71,12 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     private @Nullable ByteBuf backlog;
 
     private boolean decodingBacklog;
+
+    private int largeFrameBytes = Integer.MAX_VALUE;
+    /** It outlasts its frame while the decoder is paused, so that large frames do not pile up in the next handler. */
+    private LargeFrameQueue.@Nullable Turn turn;
+
+    private boolean awaitingTurn;
 
     // The current frame
     private int lengthBytesRead;
@@ -111,7 +120,8 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
             paused = false;
             deadlineNanos += nowNanos() - pausedAtNanos;
             scheduleTimer();
-            context().channel().config().setAutoRead(true);
+            context().channel().config().setAutoRead(!awaitingTurn);
+            endTurnIfDelivered();
             decodeBacklog();
         }
     }
@@ -186,6 +196,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         while (in.isReadable() && !paused && !stopped && ctx.channel().isOpen()) {
             if ((lengthBytesRead == Integer.BYTES || readLength(in)) && readBody(in)) {
                 ctx.fireChannelRead(takeFrame());
+                endTurnIfDelivered();
             }
         }
         if (hasPartialFrame() && !hasDeadline) {
@@ -221,8 +232,12 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
         int retained = Math.max(0, Math.min(arrived, retainedMax - bodyBytesRead));
         boolean isComplete = bodyBytesRead + arrived == length;
         if (retained > 0) {
+            if (bodyBytesRead == 0 && retainedMax > largeFrameBytes) {
+                awaitTurn();
+            }
             int needed = bodyBytesRead + retained;
-            if (needed > body.length && !grow((int) Math.min(retainedMax, (long) needed * GROWTH_FACTOR), isComplete)) {
+            long capacity = (long) needed * (awaitingTurn && bodyBytesRead == 0 ? 1 : GROWTH_FACTOR);
+            if (needed > body.length && !grow((int) Math.min(retainedMax, capacity), isComplete)) {
                 return false;
             }
             in.readBytes(body, bodyBytesRead, retained);
@@ -299,6 +314,7 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
 
     private void stop() {
         stopped = true;
+        endTurn();
         backlog = null;
         resetFrame();
         if (account != null) {
@@ -312,6 +328,51 @@ public final class BoundedFrameDecoder extends ChannelInboundHandlerAdapter {
     /** Sets the holder of the memory, which is the peer's address by default. Call it before the first read. */
     public void chargeTo(Supplier<?> memoryHolder) {
         holder = memoryHolder;
+    }
+
+    /** Makes larger frames wait in the pool's {@link LargeFrameQueue}. The wait counts towards their timeout. */
+    public void takeTurnsAbove(int frameBytes) {
+        largeFrameBytes = frameBytes;
+    }
+
+    private void awaitTurn() {
+        setAwaitingTurn(true);
+        turn = pool.largeFrames.add(
+                holder == null ? this : holder.get(),
+                length,
+                started -> EventLoops.submit(context().channel().eventLoop(), () -> checkTurn(started, 0)));
+    }
+
+    /** A slow frame continues without its turn, so that a stalled sender delays the others by about a second. */
+    private void checkTurn(LargeFrameQueue.Turn started, int seconds) {
+        if (!started.equals(turn)) {
+            return;
+        }
+        setAwaitingTurn(false);
+        if (bodyBytesRead <= (long) length * seconds / TURN_SECONDS) {
+            endTurn();
+        } else {
+            var unused = context().executor().schedule(() -> checkTurn(started, seconds + 1), 1, TimeUnit.SECONDS);
+        }
+    }
+
+    private void endTurnIfDelivered() {
+        if (!paused && !hasPartialFrame()) {
+            endTurn();
+        }
+    }
+
+    private void endTurn() {
+        if (turn != null) {
+            pool.largeFrames.remove(turn);
+            turn = null;
+            setAwaitingTurn(false);
+        }
+    }
+
+    private void setAwaitingTurn(boolean awaiting) {
+        awaitingTurn = awaiting;
+        context().channel().config().setAutoRead(!awaiting && !paused);
     }
 
     private ReceiveMemoryPool.Account account() {

@@ -29,6 +29,7 @@ public final class ReceiveMemoryPool {
         long bytes;
     }
 
+    final LargeFrameQueue largeFrames;
     private final long bytesMax;
     private final Map<Object, Holders> groups = new HashMap<>();
     private long usedBytes;
@@ -39,6 +40,7 @@ public final class ReceiveMemoryPool {
             throw new IllegalArgumentException("Receive memory must be positive: " + bytesMax + " bytes");
         }
         this.bytesMax = bytesMax;
+        this.largeFrames = new LargeFrameQueue(bytesMax / 4 * 3);
     }
 
     /**

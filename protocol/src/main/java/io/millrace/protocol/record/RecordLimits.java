@@ -5,6 +5,9 @@ public final class RecordLimits {
     /** The most headers of a new record. */
     public static final int HEADERS_MAX = 10_000;
 
+    /** The size limit of a request, unless it writes a single batch. Only large records need more. */
+    public static final int ORDINARY_REQUEST_BYTES_MAX = 2 << 20;
+
     /** The approximate heap overhead of a decoded record or header, in bytes. */
     public static final int OBJECT_BYTES = 128;
 

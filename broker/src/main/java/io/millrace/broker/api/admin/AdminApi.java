@@ -111,6 +111,7 @@ public final class AdminApi {
         if (problem.isPresent()) {
             throw new ApiError.InvalidTopicName(request.getName(), problem.get()).asException();
         }
+        checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);
         return awaitLeaders(
                         timeout,
@@ -216,6 +217,7 @@ public final class AdminApi {
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
+        checkMessageBytes(request.getName(), request.getSettingsMap());
         Duration timeout = timeout(context);
         return awaitLeaders(
                         timeout,
@@ -238,6 +240,25 @@ public final class AdminApi {
                                 timeout))
                 .thenApply(
                         topic -> AlterTopicResponse.newBuilder().setTopic(topic).build());
+    }
+
+    /** Refuses a limit that this broker cannot honour. A stored one may be repeated, as Kafka's AlterConfigs does. */
+    private void checkMessageBytes(String topic, Map<String, String> wanted) {
+        String name = "max.message.bytes";
+        String value = wanted.getOrDefault(name, "").strip();
+        int ceiling = settings.get().topicMessageBytesMax();
+        if (value.matches("\\+?[0-9]{1,18}")
+                && Long.parseLong(value) > ceiling
+                && topics.metadata()
+                        .topic(topic)
+                        .filter(it -> value.equals(it.settings().get(name)))
+                        .isEmpty()) {
+            throw new ApiError.InvalidRequest(
+                            "settings",
+                            name + " is " + value + ", but the limit is " + ceiling
+                                    + "; raise millrace.max-request-size and millrace.max-decompressed-size on all brokers")
+                    .asException();
+        }
     }
 
     private static List<List<Integer>> assignment(List<PartitionReplicas> partitions) {

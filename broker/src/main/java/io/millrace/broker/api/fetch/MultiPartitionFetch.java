@@ -4,7 +4,9 @@ import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.record.RecordLimits;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
@@ -77,6 +79,13 @@ final class MultiPartitionFetch {
 
         boolean hasResponded() {
             return fetched != null || error != null;
+        }
+
+        boolean isOversized() {
+            return sizeBytes()
+                    > Math.max(
+                            RecordLimits.ORDINARY_REQUEST_BYTES_MAX,
+                            Math.min(spec.maxBytes(), ReadLimits.TOTAL_BYTES_MAX));
         }
 
         int sizeBytes() {
@@ -152,6 +161,14 @@ final class MultiPartitionFetch {
             waitExpired |= waited && fetched.batches().sizeBytes() <= slot.sizeBytes();
             slot.fetched = fetched;
             slot.countsForMinBytes = sender.countsForMinBytes(fetched.batches());
+            if (slot.isOversized()) { // A response has at most one such batch, so release the others now.
+                waitExpired = true;
+                slots.stream()
+                        .filter(Slot::isOversized)
+                        .skip(1)
+                        .forEach(later -> later.fetched =
+                                Objects.requireNonNull(later.fetched).withoutBatches());
+            }
         } else {
             slot.error =
                     toApiError.apply(thrown == null ? new IllegalStateException("unexpected reply: " + reply) : thrown);

@@ -5,6 +5,7 @@ import io.millrace.broker.capacity.Capacity;
 import io.millrace.broker.capacity.Owner;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.security.Session;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.security.Principal;
 import java.util.HashMap;
 import java.util.Map;
@@ -179,15 +180,20 @@ public final class ResponseMemoryPool {
          */
         public void resize(long size) {
             synchronized (ResponseMemoryPool.this) {
-                hold(size, size > held ? availableToComplete() : 0);
+                hold(size, size > held ? availableToComplete(size) : 0);
             }
         }
 
         /** A principal's only response may exceed the share, which can be smaller than one batch. */
-        private long availableToComplete() {
-            return !account.owner().exempt() && capacity.heldBy(account.owner()) == held
-                    ? bytesMax.getAsLong() - bytes()
-                    : availableFor(account, held);
+        private long availableToComplete(long size) {
+            long free = bytesMax.getAsLong() - bytes();
+            if (!account.owner().exempt() && capacity.heldBy(account.owner()) == held) {
+                return free;
+            }
+            // Concurrent fetches reserve their connection's whole share, so none of them could grow to a large batch.
+            boolean mayExceed = size > RecordLimits.ORDINARY_REQUEST_BYTES_MAX
+                    && connections.getOrDefault(account.connection, 0L) < 2 * free / CONNECTION_SHARE_DIVISOR;
+            return mayExceed ? capacity.available(account.owner()) : availableFor(account, held);
         }
 
         public void release() {

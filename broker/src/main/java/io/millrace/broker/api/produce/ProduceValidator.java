@@ -47,6 +47,12 @@ public final class ProduceValidator {
     /** The field that an INVALID_REQUEST error names if a timestamp is not acceptable. */
     public static final String TIMESTAMP_FIELD = "records.timestamp_millis";
 
+    /** What a MESSAGE_TOO_LARGE error names if a Kafka client's batch exceeds the topic's segment size. */
+    public static final String BATCH_IN_SEGMENT = "the batch (limited by segment.bytes)";
+
+    /** Kafka's lowest segment size. */
+    private static final int KAFKA_SEGMENT_BYTES_MIN = 1 << 20;
+
     /** The approximate heap size of one duplicate's entry in the response. */
     private static final long DUPLICATE_BYTES = 40;
 
@@ -68,7 +74,7 @@ public final class ProduceValidator {
     /**
      * Creates a validator.
      *
-     * @param messageBytesMax supplies the current record size limit; read for each request
+     * @param messageBytesMax supplies the default of max.message.bytes; read for each request
      * @param decompressedBytesMax the limit on the decompressed size of all compressed batches in one request
      */
     public ProduceValidator(
@@ -111,13 +117,12 @@ public final class ProduceValidator {
     /**
      * What the caller knows about a request.
      *
-     * @param repairTimestamps whether to correct the maximum timestamp of encoded batches
+     * @param kafkaClient whether the size limit applies to batches, and their maximum timestamp is corrected
      * @param transactional true if the request has a transaction, or if its caller has named a transactional id
      * @param trustedImport whether a super user imports it. A backup can have records from before {@link RecordLimits}.
      * @param onDecompressed gets an upper bound on the decompressed bytes of each batch
      */
-    record Options(
-            boolean repairTimestamps, boolean transactional, boolean trustedImport, IntConsumer onDecompressed) {}
+    record Options(boolean kafkaClient, boolean transactional, boolean trustedImport, IntConsumer onDecompressed) {}
 
     /**
      * Validates all messages, and continues after an invalid one.
@@ -178,11 +183,15 @@ public final class ProduceValidator {
             } else if (settings.deduplication().isPresent()) {
                 // A batch is re-encoded when duplicates are removed, and may then compress less well.
                 long size = Math.max(bytes.size(), plainBytes) + ContentHashes.sizeBytes(messages.recordCount());
-                if (size > requestBytesMax) { // it would exceed the replication message limit
+                // That happens on the partition's thread, so only a single record may be large.
+                int limit = messages.recordCount() == 1
+                        ? requestBytesMax
+                        : Math.min(requestBytesMax, RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
+                if (size > limit) {
                     throw new ApiError.MessageTooLarge(
                                     "the request (uncompressed, plus a 16-byte deduplication hash per record)",
                                     size,
-                                    requestBytesMax)
+                                    limit)
                             .asException();
                 }
                 // Hash here, so that partition leaders need not decode records. max-decompressed-size does not limit a
@@ -237,10 +246,8 @@ public final class ProduceValidator {
         });
     }
 
-    /** Returns the topic's record size limit, capped by the broker's. */
     private int messageBytesMax(TopicSettings settings) {
-        int brokerLimit = Math.min(messageBytesMax.getAsInt(), RecordLimits.bytesMax(requestBytesMax));
-        return Math.min(brokerLimit, settings.messageBytesMax().orElse(brokerLimit));
+        return settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
     }
 
     private void append(
@@ -281,11 +288,33 @@ public final class ProduceValidator {
             throw new ApiError.InvalidRequest("preserve_offsets", "needs a topic without deduplication").asException();
         }
         try {
-            RecordBatch batch = RecordBatch.at(bytes, 0);
-            RecordBatch.RecordSizes sizes = batch.validateImported(Math.max(decompressedBytesMax, requestBytesMax));
+            int recordCount = checkImported(bytes, request, trusted);
+            Payload payload = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
+            return new ValidatedProduce(
+                    settings,
+                    target,
+                    new PartitionRequest.Produce(
+                            payload, recordCount, Payload.EMPTY, 0, false, true, SequencePolicy.STRICT),
+                    new ValidationResults(),
+                    false,
+                    Optional.empty());
+        } catch (CorruptRecordBatchException e) {
+            throw corrupt(e).asException();
+        }
+    }
+
+    /** Returns the number of records. */
+    private int checkImported(Bytes bytes, ProduceRequest request, boolean trusted) {
+        checkBatchCount(bytes);
+        int recordCount = 0;
+        int decompressedBytesLeft = Math.max(decompressedBytesMax, requestBytesMax);
+        long nextOffset = RecordBatch.at(bytes, 0).baseOffset();
+        for (RecordBatch batch : RecordBatches.iterate(bytes)) {
+            RecordBatch.RecordSizes sizes = batch.validateImported(decompressedBytesLeft);
             long largest = (long) RecordBatch.HEADER_SIZE + sizes.largest();
             int limit = trusted ? requestBytesMax : RecordLimits.bytesMax(requestBytesMax);
-            if (batch.sizeInBytes() != bytes.size()
+            if (batch.baseOffset() != nextOffset
+                    || (batch.recordCount() == 0 && batch.sizeInBytes() != bytes.size())
                     || batch.hasProducer()
                     || batch.isControl()
                     || batch.isTransactional()
@@ -294,7 +323,8 @@ public final class ProduceValidator {
                     || batch.nextOffset() > Long.MAX_VALUE / 2) {
                 throw new ApiError.InvalidRequest(
                                 "preserve_offsets",
-                                "needs a partition and one batch, without a producer id or a transaction, below offset 2^62")
+                                "needs a partition, and one empty batch or consecutive batches with records,"
+                                        + " without a producer id or a transaction, below offset 2^62")
                         .asException();
             } else if (largest > limit) { // Routes and dead letters write it again.
                 throw new ApiError.MessageTooLarge("a record", largest, limit).asException();
@@ -306,17 +336,23 @@ public final class ProduceValidator {
             if (batch.recordCount() > 0 && batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
                 batch.setLogAppendTime(wallClockMillis.getAsLong()); // or retention would delete it at once
             }
-            Payload payload = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
-            return new ValidatedProduce(
-                    settings,
-                    target,
-                    new PartitionRequest.Produce(
-                            payload, batch.recordCount(), Payload.EMPTY, 0, false, true, SequencePolicy.STRICT),
-                    new ValidationResults(),
-                    false,
-                    Optional.empty());
-        } catch (CorruptRecordBatchException e) {
-            throw corrupt(e).asException();
+            decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
+            recordCount += batch.recordCount();
+            nextOffset = batch.nextOffset();
+        }
+        return recordCount;
+    }
+
+    /** Like Kafka, checks the size as sent before the content. */
+    private void checkKafkaBatchSize(int sizeBytes, TopicSettings settings) {
+        int limit = settings.batchBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
+        long segmentBytes =
+                Math.max(KAFKA_SEGMENT_BYTES_MIN, settings.segmentBytes().orElse(limit));
+        if (sizeBytes > limit) {
+            throw new ApiError.MessageTooLarge("the batch (limited by max.message.bytes)", sizeBytes, limit)
+                    .asException();
+        } else if (sizeBytes > segmentBytes) {
+            throw new ApiError.MessageTooLarge(BATCH_IN_SEGMENT, sizeBytes, segmentBytes).asException();
         }
     }
 
@@ -329,6 +365,8 @@ public final class ProduceValidator {
         ByteString bytes = request.getRecordBatches();
         if (bytes.isEmpty()) {
             throw new ApiError.EmptyBatch().asException();
+        } else if (options.kafkaClient()) {
+            checkKafkaBatchSize(bytes.size(), settings);
         }
         if (bytes.size() > requestBytesMax) {
             throw new ApiError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
@@ -375,14 +413,14 @@ public final class ProduceValidator {
             for (RecordBatch batch : RecordBatches.iterate(batches)) {
                 Optional<ApiError> problem;
                 try {
-                    RecordBatch.RecordSizes sizes = options.repairTimestamps()
+                    RecordBatch.RecordSizes sizes = options.kafkaClient()
                             ? batch.validateRecordsAndRepairMaxTimestamp(decompressedBytesLeft)
                             : batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
                     options.onDecompressed().accept(batch.isCompressed() ? sizes.total() : 0);
                     problem = transactionRules
                             .apply(batch)
-                            .or(() -> checkBatch(batch, sizes, settings))
+                            .or(() -> checkBatch(batch, sizes, settings, options))
                             .or(() -> rules.check(batch, decompressedBytesMax));
                     plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.total() : 0;
                 } catch (CorruptRecordBatchException e) {
@@ -420,6 +458,13 @@ public final class ProduceValidator {
                 // A request has a single outcome, so it must not be partly a duplicate.
                 throw new ApiError.InvalidRequest(
                                 "record_batches", "an idempotent batch must be the only batch in its request")
+                        .asException();
+            } else if (seen > 1 && batches.size() > RecordLimits.ORDINARY_REQUEST_BYTES_MAX) {
+                // A request becomes one log entry, and a fetch of any of its batches reads all of it.
+                throw new ApiError.MessageTooLarge(
+                                "a request with several batches",
+                                batches.size(),
+                                RecordLimits.ORDINARY_REQUEST_BYTES_MAX)
                         .asException();
             } else if (batch.isCompressed() && ++compressed > COMPRESSED_BATCHES_MAX) {
                 throw new ApiError.InvalidRequest(
@@ -460,11 +505,14 @@ public final class ProduceValidator {
     }
 
     /** Checks a batch against the limits and the topic's settings. */
-    private Optional<ApiError> checkBatch(RecordBatch batch, RecordBatch.RecordSizes sizes, TopicSettings settings) {
+    private Optional<ApiError> checkBatch(
+            RecordBatch batch, RecordBatch.RecordSizes sizes, TopicSettings settings, Options options) {
         if (!settings.compression().allows(batch.compression())) {
             return Optional.of(new ApiError.CompressionNotAllowed(batch.compression(), settings.compression()));
         }
-        int limit = messageBytesMax(settings);
+        int limit = options.kafkaClient()
+                ? settings.decompressedMessageBytesMax(requestBytesMax)
+                : messageBytesMax(settings);
         return RecordBatch.HEADER_SIZE + sizes.largest() > limit || sizes.headersMax() > RecordLimits.HEADERS_MAX
                 ? recordTooLarge(batch, limit)
                 : Optional.empty();

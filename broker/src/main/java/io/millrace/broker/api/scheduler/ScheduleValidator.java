@@ -52,8 +52,9 @@ public final class ScheduleValidator {
     }
 
     List<SchedulerClient.Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
-        int bytesMax = Math.min(messageBytesMax.getAsInt(), RecordLimits.bytesMax(requestBytesMax));
-        return validate(topic, parsedSettings.of(topic), messages, bytesMax, RecordLimits.HEADERS_MAX);
+        TopicSettings settings = parsedSettings.of(topic);
+        int bytesMax = settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
+        return validate(topic, settings, messages, bytesMax, RecordLimits.HEADERS_MAX);
     }
 
     /** Ignores the limits and the topic's rules, which may have changed since the message was accepted. */
@@ -63,11 +64,7 @@ public final class ScheduleValidator {
     }
 
     private List<SchedulerClient.Submission> validate(
-            TopicMetadata topic,
-            TopicSettings settings,
-            List<DelayedMessage> messages,
-            int brokerBytesMax,
-            int headersMax) {
+            TopicMetadata topic, TopicSettings settings, List<DelayedMessage> messages, int bytesMax, int headersMax) {
         check(!topic.hasInternalName(), "topic", "clients cannot write to internal topics");
         checkRange("the number of messages", messages.size(), 1, MESSAGES_MAX);
         long totalBytes = messages.stream()
@@ -76,7 +73,6 @@ public final class ScheduleValidator {
         if (totalBytes > requestBytesMax) {
             throw new ApiError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
         }
-        int bytesMax = Math.min(brokerBytesMax, settings.messageBytesMax().orElse(Integer.MAX_VALUE));
         int keylessPartition = ThreadLocalRandom.current().nextInt(topic.partitionCount());
         List<SchedulerClient.Submission> valid = new ArrayList<>();
         for (DelayedMessage message : messages) {

@@ -17,7 +17,6 @@ import io.millrace.partition.replica.produce.ContentHashes;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
-import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.List;
 import java.util.Optional;
@@ -48,6 +47,7 @@ public final class InternalProducer {
     private final PartitionGateway gateway;
     private final LeaderView leaders;
     private final IntSupplier messageBytesMax;
+    private final int requestBytesMax;
     private final int batchBytesMax;
     private final LongSupplier wallMillis;
 
@@ -62,7 +62,8 @@ public final class InternalProducer {
         this.topics = new TopicResolver(metadata);
         this.gateway = gateway;
         this.leaders = leaders;
-        this.messageBytesMax = () -> Math.min(messageBytesMax.getAsInt(), RecordLimits.bytesMax(requestBytesMax));
+        this.messageBytesMax = messageBytesMax;
+        this.requestBytesMax = requestBytesMax;
         this.batchBytesMax = Math.max(requestBytesMax, WriteId.BATCH_BYTES_MAX) + EXTRA_BYTES;
         this.wallMillis = wallMillis;
     }
@@ -87,8 +88,7 @@ public final class InternalProducer {
     }
 
     private TargetRules rules(TopicMetadata topic, TopicSettings settings) {
-        int limit =
-                Math.min(messageBytesMax.getAsInt(), settings.messageBytesMax().orElse(Integer.MAX_VALUE));
+        int limit = settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
         return new TargetRules(topic.partitionCount(), limit, settings.isCompacted());
     }
 

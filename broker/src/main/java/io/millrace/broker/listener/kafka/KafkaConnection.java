@@ -11,6 +11,7 @@ import io.millrace.partition.net.BoundedFrameDecoder;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.FrameRejectedException;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -86,6 +87,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
                 this::frameBytesMax,
                 BoundedFrameDecoder.OversizePolicy.CLOSE);
         decoder.chargeTo(connection::memoryHolder);
+        decoder.takeTurnsAbove(RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);
         this.dispatcher = new KafkaDispatcher(service, connection, authenticator, memory, responses);
         this.requests = new FrameQueue(
@@ -137,8 +139,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         if (key != ApiKeys.PRODUCE.id && bytes > service.requestBytesMax()) {
             dispatcher.fail(
                     CloseCause.PROTOCOL_ERROR,
-                    "it sent a Kafka request of " + bytes + " bytes; the limit is " + service.requestBytesMax()
-                            + " (millrace.max-request-size)");
+                    "it sent a Kafka request of " + bytes + " bytes; the limit is " + service.requestBytesMax());
             return true;
         }
         if (authenticator.needsAuthenticationFor(key)) {

@@ -15,6 +15,7 @@ import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.OpenConnections;
 import io.millrace.broker.observability.metrics.ClientPortMeters;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPipeline;
@@ -42,7 +43,8 @@ public final class KafkaProtocol implements ClientProtocol {
                 queues,
                 live.get().clientListener().inFlightRequestsMax(),
                 live.get().clientListener().connectionBytesMax() / CONNECTION_BYTES_DIVISOR,
-                live.get().requestBytesMax()));
+                Math.min(live.get().requestBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX),
+                live.get().kafkaProduceBytesMax()));
         meters.kafkaApi(ApiKeys.API_VERSIONS.name); // The other series appear with their first request.
     }
 

@@ -25,10 +25,5 @@ record KafkaService(
         FrameQueue.Shared queues,
         int inFlightMax,
         long inFlightBytesMax,
-        int requestBytesMax) {
-
-    /** Leaves space for a batch that is too large, so that its producer gets an error instead of a disconnect. */
-    int produceBytesMax() {
-        return (int) Math.min(Integer.MAX_VALUE, 2L * requestBytesMax);
-    }
-}
+        int requestBytesMax,
+        int produceBytesMax) {}

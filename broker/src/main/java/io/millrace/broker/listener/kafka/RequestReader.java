@@ -25,7 +25,11 @@ final class RequestReader extends ByteBufferAccessor {
     /** Handlers may compare two topic names for each partition. This limits the product of the two lengths. */
     static final long COMPARED_BYTES_MAX = FIELDS_MAX * 1_024L;
 
+    /** Only records may make a request larger than this, because only their memory is accounted for. */
+    private static final int STRING_BYTES_MAX = 4 << 20;
+
     private int fields;
+    private long stringBytes;
     private int longestString;
     private int secondLongestString;
 
@@ -98,6 +102,10 @@ final class RequestReader extends ByteBufferAccessor {
 
     @Override
     public String readString(int length) {
+        stringBytes += length;
+        if (stringBytes > STRING_BYTES_MAX) {
+            throw new IllegalArgumentException("its strings have more than " + STRING_BYTES_MAX + " bytes");
+        }
         secondLongestString = Math.max(secondLongestString, Math.min(longestString, length));
         longestString = Math.max(longestString, length);
         return super.readString(length);

@@ -19,6 +19,7 @@ import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.FrameRejectedException;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.protocol.NativeHandshake;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.v1.NativeHandshakeRequest;
 import io.millrace.protocol.v1.NativeHandshakeResponse;
 import io.netty.buffer.Unpooled;
@@ -88,6 +89,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
         this.decoder = new BoundedFrameDecoder(
                 connection.receiveMemory(), connection.receiveTimeout(), this::frameBytesMax, OversizePolicy.SKIP);
         decoder.chargeTo(connection::memoryHolder);
+        decoder.takeTurnsAbove(RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
         this.requests =
                 new FrameQueue(queues, this::handle, () -> EventLoops.run(channel.eventLoop(), this::updateReading));
         this.responses = new FrameWriter(channel, connection, this::onResponsesWritten);

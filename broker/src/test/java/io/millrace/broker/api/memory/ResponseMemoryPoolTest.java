@@ -155,4 +155,14 @@ class ResponseMemoryPoolTest {
         only.resize(MIB - 1);
         assertThatThrownBy(() -> shared.open("b").newReservation().resize(1)).isInstanceOf(ApiException.class);
     }
+
+    @Test
+    void largeBatchCompletesWhileOtherFetchesHoldTheConnectionsShare() {
+        ResponseMemoryPool.Account account = memory.open("busy");
+        reserveUntilRejected("busy");
+
+        account.newReservation().resize(15 * MIB);
+
+        assertThatThrownBy(() -> account.newReservation().resize(15 * MIB)).isInstanceOf(ApiException.class);
+    }
 }

@@ -78,7 +78,8 @@ final class EmbeddedKafkaServer {
                 queues,
                 IN_FLIGHT_MAX,
                 REQUEST_BYTES_MAX,
-                REQUEST_BYTES_MAX));
+                REQUEST_BYTES_MAX,
+                2 * REQUEST_BYTES_MAX));
     }
 
     private CompletionStage<ApiMessage> handle(ApiMessage data, KafkaRequest request) {

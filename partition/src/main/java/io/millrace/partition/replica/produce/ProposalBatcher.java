@@ -5,6 +5,7 @@ import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.partition.replica.api.ProposalCounters;
@@ -165,7 +166,7 @@ final class ProposalBatcher {
                 assigned.add(new AssignedRequest(request, append.baseOffset(), false, append.duplicates()));
                 int written = request.recordCount() - append.duplicates().size();
                 records += written;
-                offset = request.imported() ? ProducerBatches.first(kept).nextOffset() : offset + written;
+                offset = request.imported() ? LogSlice.of(kept).nextOffset() : offset + written;
                 size += kept.sizeBytes();
                 requeueOutOfOrder(request);
             } else if (verdict instanceof WriteVerdict.AlreadyWritten settled) {

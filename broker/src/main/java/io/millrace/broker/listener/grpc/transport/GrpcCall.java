@@ -17,6 +17,7 @@ import io.millrace.broker.security.Session;
 import io.millrace.partition.dispatch.Tenant;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.protocol.record.RecordLimits;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpResponseStatus;
@@ -125,7 +126,8 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         } else {
             HttpRequest request = route.template().addHeaders(GrpcHeaders.metadataOf(headers));
             GrpcMethod method = route.method();
-            receiving = new Receiving(method, request, new MessageDeframer(options.messageBytesMax(), gzip));
+            int bytesMax = method.writesRecords() ? options.messageBytesMax() : ordinaryBytesMax();
+            receiving = new Receiving(method, request, new MessageDeframer(bytesMax, gzip));
             receiveStartNanos = connection.nowNanos();
             streamsRequests = method.streamsRequests();
             if (streamsRequests) {
@@ -356,6 +358,10 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
         return message;
     }
 
+    private int ordinaryBytesMax() {
+        return Math.min(options.messageBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX);
+    }
+
     private Optional<ByteString> takeMessage() {
         return requests.take().map(message -> {
             account.release(message.memoryBytes());
@@ -363,7 +369,7 @@ final class GrpcCall implements ConnectionAuthenticator.Caller {
                 // The client is about to get OVERLOADED, which means that its request had no effect.
                 throw evictionError();
             }
-            return message.toPlainFrame(options.messageBytesMax());
+            return message.toPlainFrame(ordinaryBytesMax()); // No pool accounts for inflated bytes.
         });
     }
 

@@ -5,6 +5,7 @@ import akka.http.javadsl.model.HttpResponse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -16,9 +17,16 @@ import java.util.concurrent.CompletionStage;
  *     unsent responses to the receive memory.
  */
 public record GrpcMethod(String path, boolean streamsRequests, boolean reservesResponseMemory, Handler handler) {
+    private static final Set<String> WRITES_RECORDS =
+            Set.of("Produce", "ProduceStream", "ScheduleMessages", "PrepareMessage", "ImportScheduledMessages");
+
     public static GrpcMethod of(MethodDescriptor method, boolean reservesResponseMemory, Handler handler) {
         String path = "/" + method.getService().getFullName() + "/" + method.getName();
         return new GrpcMethod(path, method.isClientStreaming(), reservesResponseMemory, handler);
+    }
+
+    boolean writesRecords() {
+        return WRITES_RECORDS.contains(path.substring(path.lastIndexOf('/') + 1));
     }
 
     /** Returns whether callers must authenticate. Orchestrators probe the health service without credentials. */

@@ -41,7 +41,7 @@ public final class GrpcTransport implements ClientProtocol {
     /**
      * The limits and dependencies of all calls.
      *
-     * @param messageBytesMax the limit on a request message, before and after decompression
+     * @param messageBytesMax the limit on a request message that writes records and does not use gzip
      * @param callsMax the limit on the open calls of all connections
      * @param errors converts the exception that ends a call to its status
      * @param responseMemoryScarce whether a client that does not read should lose its call early

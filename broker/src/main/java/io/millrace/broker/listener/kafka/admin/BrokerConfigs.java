@@ -84,7 +84,11 @@ final class BrokerConfigs {
             new Alias("log.segment.bytes", ConfigType.INT, "segment-size", now -> now.log()
                     .segmentBytes()),
             new Alias("message.max.bytes", ConfigType.INT, "max-message-size", BrokerSettings::messageBytesMax),
-            new Alias("socket.request.max.bytes", ConfigType.INT, "max-request-size", BrokerSettings::requestBytesMax),
+            new Alias(
+                    "socket.request.max.bytes",
+                    ConfigType.INT,
+                    "client.receive-memory",
+                    BrokerSettings::kafkaProduceBytesMax),
             new Alias("num.partitions", ConfigType.INT, "default-partitions", BrokerSettings::defaultPartitions),
             new Alias(
                     "auto.create.topics.enable",

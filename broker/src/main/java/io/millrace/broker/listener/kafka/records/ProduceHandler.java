@@ -226,6 +226,9 @@ final class ProduceHandler {
     private static Errors errorCode(ApiError error, int version) {
         if (error instanceof ApiError.InvalidRecord invalid) {
             return errorCode(invalid.cause(), version);
+        } else if (error instanceof ApiError.MessageTooLarge large
+                && large.what().equals(ProduceValidator.BATCH_IN_SEGMENT)) {
+            return Errors.RECORD_LIST_TOO_LARGE;
         } else if (error instanceof ApiError.NotAuthorized) {
             Errors denied = KafkaErrors.of(error);
             return denied == Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? denied : Errors.TOPIC_AUTHORIZATION_FAILED;

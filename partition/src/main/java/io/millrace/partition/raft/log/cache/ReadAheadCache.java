@@ -24,6 +24,9 @@ public final class ReadAheadCache {
     /** The number of requests per slot after which the oldest unclaimed slot may be evicted. */
     private static final int EVICTION_AGE_PER_SLOT = 4;
 
+    /** Larger entries are not kept, because no budget accounts for the slots. */
+    private static final int ENTRY_BYTES_MAX = 4 << 20;
+
     /** Identifies an expected read. */
     private record Key(CachedLog log, long offset) {}
 
@@ -53,7 +56,9 @@ public final class ReadAheadCache {
         requestCount++;
         Key key = new Key(log, offset);
         if (!log.isReleased() && !slots.containsKey(key) && (slots.size() < slotsMax || evictAbandoned())) {
-            slots.put(key, new Slot(read.get(), requestCount));
+            Slot slot = new Slot(read.get(), requestCount);
+            slots.put(key, slot);
+            var unused = slot.read().thenAccept(entries -> evictIfLarge(key, entries));
         }
         return Optional.ofNullable(slots.get(key)).map(Slot::read);
     }
@@ -61,6 +66,12 @@ public final class ReadAheadCache {
     /** Evicts all slots of a log that is being closed. */
     synchronized void evict(CachedLog log) {
         slots.keySet().removeIf(key -> key.log().equals(log));
+    }
+
+    private synchronized void evictIfLarge(Key key, List<Entry> entries) {
+        if (entries.stream().anyMatch(entry -> entry.payload().sizeBytes() > ENTRY_BYTES_MAX)) {
+            slots.remove(key);
+        }
     }
 
     private boolean evictAbandoned() {
