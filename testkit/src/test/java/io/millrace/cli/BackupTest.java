@@ -327,7 +327,7 @@ class BackupTest {
         cli(target, 0, "acl add --principal eve --operation all --topic imported");
 
         var many = new StoredRecord(0, 1, null, null, Collections.nCopies(11_001, new Header("", null)));
-        var large = new StoredRecord(1, 1, null, Bytes.wrap(new byte[2_000_000]), List.of());
+        var large = new StoredRecord(1, 1, null, Bytes.wrap(new byte[16_000_000]), List.of());
 
         try (var eve = target.client(new Credentials.Password("eve", "her password"))) {
             var importer = eve.importer("imported", 0);

@@ -64,7 +64,7 @@ class ExtremeRecordsTest {
             new MillraceExtension(1, Map.of("millrace.max-request-size", "3 MiB", "millrace.cleanup-interval", "1s"));
 
     @RegisterExtension
-    static final MillraceExtension TARGET = new MillraceExtension();
+    static final MillraceExtension TARGET = new MillraceExtension(1, Map.of("millrace.max-request-size", "2 MiB"));
 
     private final MillraceClient source = SOURCE.cluster().client();
     private final MillraceClient target = TARGET.cluster().client();
@@ -363,7 +363,7 @@ class ExtremeRecordsTest {
     }
 
     /** Waits until the topic exists and has reached the offset. */
-    private static List<StoredRecord> read(MillraceClient client, String topic, long end) {
+    static List<StoredRecord> read(MillraceClient client, String topic, long end) {
         while (client.admin().listTopics(false).stream()
                 .noneMatch(it -> it.name().equals(topic))) {
             assertThat(Thread.interrupted()).isFalse();
@@ -420,7 +420,7 @@ class ExtremeRecordsTest {
         return cli(TARGET, status, "backup restore --from " + directory);
     }
 
-    private static String cli(MillraceExtension cluster, int status, String command) {
+    static String cli(MillraceExtension cluster, int status, String command) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         Console console = new Console(
                 InputStream.nullInputStream(),

@@ -1,15 +1,34 @@
 package io.millrace.cli.backup;
 
+import com.google.protobuf.UnknownFieldSet;
 import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.Record;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /** The conversions between records and their form in a chunk. */
 final class ChunkRecords {
+    /** The field with the id of the batch's codec. {@code Record} reserves it, and version 1.0.0 did not write it. */
+    private static final int CODEC_FIELD = 15;
+
     private ChunkRecords() {}
+
+    static Optional<Compression> codecOf(Record record) {
+        List<Long> ids = record.getUnknownFields().getField(CODEC_FIELD).getVarintList();
+        return Stream.of(Compression.values())
+                .filter(codec -> ids.contains((long) codec.id()))
+                .findAny();
+    }
+
+    static Record encode(StoredRecord stored, Compression codec) {
+        var field = UnknownFieldSet.newBuilder().mergeVarintField(CODEC_FIELD, codec.id());
+        return encode(stored).toBuilder().setUnknownFields(field.build()).build();
+    }
 
     static Record encode(StoredRecord stored) {
         Record.Builder record =

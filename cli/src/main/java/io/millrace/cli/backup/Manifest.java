@@ -1,5 +1,7 @@
 package io.millrace.cli.backup;
 
+import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.CompressionTypes;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -28,6 +30,12 @@ record Manifest(String clusterId, List<StoredFile> points, List<SavedTopic> copi
         /** Returns the time for which a tombstone is certain to stay in the log. */
         long tombstoneMillis() {
             return isCompacted() ? limit(settings.getOrDefault("delete.retention.ms", "86400000")) : Long.MAX_VALUE;
+        }
+
+        /** Returns no compression, unless the topic requires some. */
+        Compression defaultCodec() {
+            return CompressionTypes.of(settings.getOrDefault(CompressionTypes.SETTING, "none"))
+                    .closestTo(Compression.NONE);
         }
 
         static long limit(String value) {

@@ -126,11 +126,11 @@ final class PartitionCopy {
                         .filter(record -> record.offset() < end)
                         .toList();
                 long bytesBefore = bytes;
-                for (StoredRecord record : batch) {
-                    Record encoded = ChunkRecords.encode(record);
+                for (int i = 0; i < batch.size(); i++) {
+                    last = batch.get(i);
+                    Record encoded = ChunkRecords.encode(last, fetched.codecs().get(i));
                     encoded.writeDelimitedTo(file.stream);
                     bytes += encoded.getSerializedSize();
-                    last = record;
                 }
                 records += batch.size();
                 position = Math.min(end, fetched.nextOffset());

@@ -13,6 +13,7 @@ import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.protocol.Sha256;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.Record;
@@ -33,6 +34,10 @@ final class PartitionRestore {
     private final TransferProgress progress;
     private final Consumer<String> warnings;
     private final List<StoredRecord> batch = new ArrayList<>();
+    private final List<Compression> codecs = new ArrayList<>();
+    /** The codec for records that were saved without one. */
+    private final Compression defaultCodec;
+
     private long batchBytes;
     private long position;
     private long end;
@@ -42,12 +47,14 @@ final class PartitionRestore {
             MillraceClient client,
             TopicPartition partition,
             SavedLog log,
+            Compression defaultCodec,
             TransferProgress progress,
             Consumer<String> warnings) {
         this.client = client;
         this.importer = client.importer(partition.topic(), partition.partition());
         this.partition = partition;
         this.log = log;
+        this.defaultCodec = defaultCodec;
         this.progress = progress;
         this.warnings = warnings;
         this.end = log.end();
@@ -95,6 +102,7 @@ final class PartitionRestore {
             return;
         }
         batch.add(ChunkRecords.decode(record));
+        codecs.add(ChunkRecords.codecOf(record).orElse(defaultCodec));
         batchBytes += record.getSerializedSize();
         if (batchBytes >= BATCH_BYTES) {
             flush(record.getOffset() + 1);
@@ -107,6 +115,7 @@ final class PartitionRestore {
             position = nextOffset;
             progress.add(batch.size(), batchBytes, partition, position, end);
             batch.clear();
+            codecs.clear();
             batchBytes = 0;
         }
     }
@@ -114,13 +123,14 @@ final class PartitionRestore {
     /** Version 1.0.0 saved each malformed byte of a header key as U+FFFD, which can triple the size of a record. */
     private void append(long nextOffset) {
         try {
-            importer.append(position, batch, nextOffset);
+            importer.append(position, batch, codecs, nextOffset);
         } catch (MillraceException e) {
             if (e.errorCode() != ErrorCode.MESSAGE_TOO_LARGE) {
                 throw e;
             }
             position = importer.endOffset();
             batch.removeIf(record -> record.offset() < position);
+            codecs.subList(0, codecs.size() - batch.size()).clear();
             StoredRecord large = batch.stream().findFirst().orElseThrow(() -> e);
             String place = "offset " + large.offset() + " of " + partition;
             List<Header> headers = large.headers().stream()
@@ -158,7 +168,11 @@ final class PartitionRestore {
 
     /** Omits the fields that an import can change. */
     private static byte[] content(Record record) {
-        return record.toBuilder().clearTimestampMillis().clearHeaders().build().toByteArray();
+        return ChunkRecords.encode(ChunkRecords.decode(record)).toBuilder()
+                .clearTimestampMillis()
+                .clearHeaders()
+                .build()
+                .toByteArray();
     }
 
     /** Visits the records from the start of a partition, at least up to an offset. */

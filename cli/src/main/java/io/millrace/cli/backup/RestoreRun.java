@@ -317,6 +317,7 @@ final class RestoreRun {
             settings.put("min.insync.replicas", Integer.toString(replicas));
             warn("topic " + topic.name() + " gets min.insync.replicas=" + replicas);
         }
+        settings.remove("max.message.bytes");
         existingTopics.put(
                 topic.name(),
                 admin.createTopic(topic.name(), topic.partitions().size(), replicas, settings)
@@ -331,7 +332,8 @@ final class RestoreRun {
             SavedLog log = topic.partitions().get(number);
             String step = step("import " + number, topic.name());
             if (journal.result(step).isEmpty()) {
-                PartitionRestore restore = new PartitionRestore(client, partition, log, progress, this::warn);
+                PartitionRestore restore =
+                        new PartitionRestore(client, partition, log, topic.defaultCodec(), progress, this::warn);
                 journal.put(step, restore.run(directory, options.untilMillis()) + " " + restore.oldestMillis());
             }
             String[] endAndOldest = journal.result(step).orElseThrow().split(" ", 2);
@@ -346,7 +348,21 @@ final class RestoreRun {
         journal.once(step("configure", topic.name()), () -> restoreSettings(topic, oldestOfAll));
     }
 
+    /** The saved limit can be higher than this cluster allows, even if all records are small. */
+    private void restoreMessageBytes(String topic, String value) {
+        try {
+            admin.alterTopic(topic, Map.of("max.message.bytes", value), List.of());
+        } catch (MillraceException e) {
+            if (e.errorCode() != ErrorCode.INVALID_REQUEST) {
+                throw e;
+            }
+            warn("topic " + topic + " gets the default max.message.bytes: " + e.getMessage());
+        }
+    }
+
     private void restoreSettings(SavedTopic topic, long oldestMillis) {
+        Optional.ofNullable(topic.settings().get("max.message.bytes"))
+                .ifPresent(value -> restoreMessageBytes(topic.name(), value));
         Set<String> names = new HashSet<>(IMPORT_SETTINGS.keySet());
         names.add("deduplication.window.records");
         if (!options.applyRetention()

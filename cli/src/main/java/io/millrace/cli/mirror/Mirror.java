@@ -187,7 +187,7 @@ final class Mirror implements AutoCloseable {
 
     private void append(TopicPartition partition, long from, SourceCluster.Chunk chunk) {
         try {
-            importer(partition).append(from, chunk.records(), chunk.nextOffset());
+            importer(partition).append(from, chunk.records(), chunk.codecs(), chunk.nextOffset());
         } catch (MillraceException e) {
             String problem = "cannot copy " + partition + " from offset " + from + ": " + e.getMessage();
             if ("base_offset".equals(e.metadata().get("field"))) {

@@ -1,8 +1,10 @@
 package io.millrace.cli.mirror;
 
+import io.millrace.cli.mirror.CodecDeserializer.Decoded;
 import io.millrace.cli.support.CliException;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
@@ -34,7 +36,6 @@ import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.TimeoutException;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.jspecify.annotations.Nullable;
 
 /** Read-only access to the source through Kafka's own client. It reads only committed records. Not thread-safe. */
@@ -57,10 +58,10 @@ final class SourceCluster implements AutoCloseable {
     }
 
     /** The records between the previous position of a partition and its new one. */
-    record Chunk(List<StoredRecord> records, long nextOffset) {}
+    record Chunk(List<StoredRecord> records, List<Compression> codecs, long nextOffset) {}
 
     private final Admin admin;
-    private final KafkaConsumer<byte[], byte[]> consumer;
+    private final KafkaConsumer<Decoded, Decoded> consumer;
     private final Duration timeout;
 
     SourceCluster(MirrorOptions options, Duration timeout) {
@@ -101,7 +102,7 @@ final class SourceCluster implements AutoCloseable {
                 false,
                 "allow.auto.create.topics",
                 false));
-        this.consumer = new KafkaConsumer<>(properties, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+        this.consumer = CodecDeserializer.newConsumer(properties);
         this.admin = Admin.create(properties);
     }
 
@@ -189,13 +190,17 @@ final class SourceCluster implements AutoCloseable {
             for (var next : polled.nextOffsets().entrySet()) {
                 Chunk earlier = chunks.get(next.getKey());
                 List<StoredRecord> records = earlier == null ? new ArrayList<>() : earlier.records();
+                List<Compression> codecs = earlier == null ? new ArrayList<>() : earlier.codecs();
                 for (var original : polled.records(next.getKey())) {
                     StoredRecord record = convert(original);
                     records.add(record);
+                    codecs.add(codecOf(original, codecs));
                     heapBytes += RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers())
                             + (1L + record.headers().size()) * RecordLimits.OBJECT_BYTES;
                 }
-                chunks.put(next.getKey(), new Chunk(records, next.getValue().offset()));
+                chunks.put(
+                        next.getKey(),
+                        new Chunk(records, codecs, next.getValue().offset()));
             }
         }
         return chunks;
@@ -219,15 +224,24 @@ final class SourceCluster implements AutoCloseable {
         }
     }
 
-    private static StoredRecord convert(ConsumerRecord<byte[], byte[]> record) {
+    /** No deserializer sees a record without a key and a value, so it gets the codec of its predecessor. */
+    private static Compression codecOf(ConsumerRecord<Decoded, Decoded> record, List<Compression> earlier) {
+        Decoded part = record.value() == null ? record.key() : record.value();
+        if (part != null) {
+            return part.codec();
+        }
+        return earlier.isEmpty() ? Compression.NONE : earlier.get(earlier.size() - 1);
+    }
+
+    private static StoredRecord convert(ConsumerRecord<Decoded, Decoded> record) {
         List<Header> headers = Stream.of(record.headers().toArray())
                 .map(header -> new Header(header.key(), wrap(header.value())))
                 .toList();
         return new StoredRecord(
                 record.offset(),
                 Math.max(RecordBatch.NO_TIMESTAMP, record.timestamp()),
-                wrap(record.key()),
-                wrap(record.value()),
+                record.key() == null ? null : record.key().bytes(),
+                record.value() == null ? null : record.value().bytes(),
                 headers);
     }
 

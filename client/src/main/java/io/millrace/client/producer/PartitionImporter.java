@@ -1,6 +1,8 @@
 package io.millrace.client.producer;
 
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.StoredRecord;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -18,7 +20,8 @@ public interface PartitionImporter {
     long endOffset();
 
     /**
-     * Appends a range of offsets. Those without a record become gaps. After a failure, a part of the range may be
+     * Appends a range of offsets, uncompressed. Those without a record become gaps.
+     * After a failure, a part of the range may be
      * written: continue at {@link #endOffset}. Records without a timestamp may get the broker's time.
      *
      * @param fromOffset the first offset of the range, where the log must end
@@ -28,5 +31,17 @@ public interface PartitionImporter {
      * @throws io.millrace.client.common.MillraceException INVALID_REQUEST for the field {@code base_offset} if the log
      *     ends elsewhere, or an error of a produce request
      */
-    void append(long fromOffset, List<StoredRecord> records, long nextOffset);
+    default void append(long fromOffset, List<StoredRecord> records, long nextOffset) {
+        append(fromOffset, records, Collections.nCopies(records.size(), Compression.NONE), nextOffset);
+    }
+
+    /**
+     * Like {@link #append(long, List, long)}, but stores each record in a batch with the given codec.
+     *
+     * @param fromOffset the first offset of the range, where the log must end
+     * @param records the records of the range, in order; may be empty
+     * @param codecs one codec for each record
+     * @param nextOffset the offset after the range
+     */
+    void append(long fromOffset, List<StoredRecord> records, List<Compression> codecs, long nextOffset);
 }

@@ -10,7 +10,9 @@ import io.millrace.client.internal.network.Futures;
 import io.millrace.client.producer.PartitionImporter;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
@@ -19,12 +21,18 @@ import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import java.time.Duration;
-import java.util.Iterator;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 
-/** The implementation of {@link PartitionImporter}. It sends one batch at a time, and reads it back if in doubt. */
+/** The implementation of {@link PartitionImporter}. It sends one request at a time, and reads it back if in doubt. */
 public final class DefaultPartitionImporter implements PartitionImporter {
     private static final int BATCH_BYTES = 512 << 10;
+    private static final int BATCHES_MAX = 256;
+
+    /** A longer gap does not end a batch with records, because KafkaJS fetches that batch again for each offset. */
+    private static final int TRAILING_GAP_MAX = 16;
+
     private static final FetchOptions ONE_BATCH = new FetchOptions(1, 1, Duration.ZERO)
             .withLinearizable(true)
             .withIsolationLevel(IsolationLevel.READ_UNCOMMITTED);
@@ -51,7 +59,11 @@ public final class DefaultPartitionImporter implements PartitionImporter {
     }
 
     @Override
-    public void append(long fromOffset, List<StoredRecord> records, long nextOffset) {
+    public void append(long fromOffset, List<StoredRecord> records, List<Compression> codecs, long nextOffset) {
+        if (codecs.size() != records.size()) {
+            throw new IllegalArgumentException(
+                    "There are " + records.size() + " records, but " + codecs.size() + " codecs");
+        }
         long lowest = fromOffset;
         for (StoredRecord record : records) {
             checkOrder(lowest, record.offset());
@@ -61,14 +73,18 @@ public final class DefaultPartitionImporter implements PartitionImporter {
         int sent = 0;
         int bytesMax = BATCH_BYTES;
         for (long base = fromOffset; base < nextOffset; ) {
-            long endMax = base + Math.min(nextOffset - base, Integer.MAX_VALUE);
-            RecordBatch batch = firstBatch(base, records.listIterator(sent), endMax, bytesMax);
+            int until = endOfRequest(records, sent, bytesMax);
+            long end = until == records.size()
+                    ? nextOffset
+                    : records.get(until - 1).offset() + 1;
+            List<RecordBatch> batches = batches(base, records.subList(sent, until), codecs.subList(sent, until), end);
+            int count = batches.stream().mapToInt(RecordBatch::recordCount).sum();
             try {
-                send(batch);
-                sent += batch.recordCount();
-                base = batch.nextOffset();
+                send(batches);
+                sent += count;
+                base = batches.get(batches.size() - 1).nextOffset();
             } catch (MillraceException e) {
-                if (e.errorCode() != ErrorCode.MESSAGE_TOO_LARGE || batch.recordCount() <= 1) {
+                if (e.errorCode() != ErrorCode.MESSAGE_TOO_LARGE || count <= 1) {
                     throw e;
                 }
                 bytesMax /= 2; // The broker's limits are below the defaults.
@@ -82,30 +98,57 @@ public final class DefaultPartitionImporter implements PartitionImporter {
         }
     }
 
-    private static RecordBatch firstBatch(long base, Iterator<StoredRecord> remaining, long endMax, int bytesMax) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
-        while (true) {
-            StoredRecord record = remaining.hasNext() ? remaining.next() : null;
-            long offset = record == null ? endMax : Math.min(endMax, record.offset());
-            builder.skipTo((int) (offset - base));
-            if (record == null
-                    || offset == endMax
-                    || (builder.recordCount() > 0
-                            && builder.sizeWith(
-                                            record.timestampMillis(), record.key(), record.value(), record.headers())
-                                    > bytesMax)) {
-                break;
-            } else if (!builder.tryAppend(record.timestampMillis(), record.key(), record.value(), record.headers())) {
-                throw new IllegalArgumentException("The record at offset " + offset + " exceeds 2 GiB");
+    /** Returns the index after the records that fit into one request. The first one always fits. */
+    private static int endOfRequest(List<StoredRecord> records, int from, int bytesMax) {
+        long bytes = 0;
+        for (int i = from; i < records.size(); i++) {
+            StoredRecord record = records.get(i);
+            bytes += RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers());
+            if (bytes > bytesMax && i > from) {
+                return i;
             }
         }
-        byte[] bytes = builder.build(builder.recordCount() == 0 ? Compression.NONE : Compression.LZ4)
-                .toByteArray();
+        return records.size();
+    }
+
+    /** Encodes the start of a range: either a batch for each run of records with one codec, or one empty batch. */
+    private static List<RecordBatch> batches(
+            long from, List<StoredRecord> records, List<Compression> codecs, long end) {
+        long endMax = from + Math.min(end - from, Integer.MAX_VALUE);
+        int count = (int)
+                records.stream().filter(record -> record.offset() < endMax).count();
+        List<RecordBatch> batches = new ArrayList<>();
+        long base = from;
+        int first = 0;
+        for (int i = 1; i <= count && batches.size() < BATCHES_MAX; i++) {
+            if (i == count || codecs.get(i) != codecs.get(first)) {
+                long afterLast = records.get(i - 1).offset() + 1;
+                long next = i == count && endMax - afterLast <= TRAILING_GAP_MAX ? endMax : afterLast;
+                batches.add(batch(base, records.subList(first, i), codecs.get(first), next));
+                base = next;
+                first = i;
+            }
+        }
+        return count == 0 ? List.of(batch(from, List.of(), Compression.NONE, endMax)) : batches;
+    }
+
+    private static RecordBatch batch(long base, List<StoredRecord> records, Compression codec, long end) {
+        RecordBatchBuilder builder = new RecordBatchBuilder(Integer.MAX_VALUE);
+        for (StoredRecord record : records) {
+            builder.skipTo((int) (record.offset() - base));
+            if (!builder.tryAppend(record.timestampMillis(), record.key(), record.value(), record.headers())) {
+                throw new IllegalArgumentException("The record at offset " + record.offset() + " exceeds 2 GiB");
+            }
+        }
+        builder.skipTo((int) (end - base));
+        byte[] bytes = builder.build(codec, new CompressionTypes(Set.of(codec))).toByteArray();
         RecordBatches.assignOffsets(bytes, 0, bytes.length, base, RecordBatch.NO_LEADER_EPOCH);
         return RecordBatch.at(Bytes.wrap(bytes), 0);
     }
 
-    private void send(RecordBatch batch) {
+    private void send(List<RecordBatch> batches) {
+        List<ByteString> parts =
+                batches.stream().map(batch -> ByteStrings.wrap(batch.bytes())).toList();
         try {
             call(
                     MessageServiceGrpc.getProduceMethod(),
@@ -113,10 +156,11 @@ public final class DefaultPartitionImporter implements PartitionImporter {
                             .setTopic(partition.topic())
                             .setPartition(partition.partition())
                             .setPreserveOffsets(true)
-                            .setRecordBatches(ByteString.copyFrom(batch.bytes().asByteBuffer()))
+                            .setRecordBatches(ByteString.copyFrom(parts))
                             .build());
         } catch (MillraceException e) {
-            if (!"base_offset".equals(e.metadata().get("field")) || !isStored(batch)) {
+            if (!"base_offset".equals(e.metadata().get("field"))
+                    || !batches.stream().allMatch(this::isStored)) {
                 throw e;
             }
         }

@@ -10,6 +10,7 @@ import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.FetchRequest;
@@ -122,15 +123,17 @@ public final class DefaultPartitionReader implements PartitionReader {
     private FetchedRecords decode(long offset, FetchResponse response, IsolationLevel isolation) {
         FetchedBatches batches = new FetchedBatches(partition, offset, response.getRecordBatches());
         List<StoredRecord> records = new ArrayList<>();
+        List<Compression> codecs = new ArrayList<>();
         long heapBytes = 0;
         for (RecordCursor record = batches.next(); record != null; record = batches.next()) {
             records.add(record.toRecord());
+            codecs.add(batches.codec());
             heapBytes += record.heapBytes();
             if (heapBytes >= FetchedBatches.DECODED_BYTES_MAX) {
                 break;
             }
         }
-        return new FetchedRecords(records, batches.nextOffset(), rangeOf(response, isolation));
+        return new FetchedRecords(records, batches.nextOffset(), rangeOf(response, isolation), codecs);
     }
 
     static OffsetRange rangeOf(FetchResponse response, IsolationLevel isolation) {

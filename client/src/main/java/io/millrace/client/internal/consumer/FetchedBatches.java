@@ -6,6 +6,7 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionUnavailableException;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.RecordBatch;
@@ -29,6 +30,7 @@ final class FetchedBatches {
     private final long endOffset;
     private final Iterator<RecordBatch> batches;
     private @Nullable RecordCursor records;
+    private Compression codec = Compression.NONE;
     private long nextOffset;
 
     /**
@@ -65,6 +67,11 @@ final class FetchedBatches {
         return endOffset;
     }
 
+    /** Returns the codec of the last record that was returned. */
+    Compression codec() {
+        return codec;
+    }
+
     /** Returns the offset after the last record that was returned. */
     long nextOffset() {
         return nextOffset;
@@ -93,6 +100,7 @@ final class FetchedBatches {
                 }
                 RecordBatch batch = batches.next();
                 batch.validateStored();
+                codec = batch.compression();
                 records = batch.isControl() || batch.nextOffset() <= fromOffset ? null : batch.cursor();
             }
         } catch (CorruptRecordBatchException e) {
