@@ -236,7 +236,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                 && (reply instanceof PartitionReply.NotLeader || reply instanceof PartitionReply.ReplicaFailed)) {
             request.atLocalReplica = false;
             if (lacksRequiredLeader(request.call)) {
-                fail(request, noLeader(target));
+                fail(request, noLeader(request.call));
             } else {
                 enqueue(request, clockMillis.getAsLong());
             }

@@ -1,5 +1,6 @@
 package io.millrace.broker.api.fetch;
 
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
@@ -206,7 +207,7 @@ public final class LeaderReadApi {
             problem = backend.errors().toApiError(e);
         }
         return new MultiPartitionFetch.FetchSpec(
-                at.source().topic(), at.source().partition(), at.offset(), Math.max(1, at.maxBytes()), target, problem);
+                at.source().topic(), at.source().partition(), at.offset(), Math.max(1, Math.min(at.maxBytes(), Math.max(backend.partitionBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX))), target, problem);
     }
 
     /** Drops the records of topics to which the caller has lost access while the fetch was waiting. */

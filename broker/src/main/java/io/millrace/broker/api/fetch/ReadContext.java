@@ -1,5 +1,6 @@
 package io.millrace.broker.api.fetch;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.routing.PartitionCall;
@@ -29,6 +30,12 @@ public final class ReadContext {
     private final ResponseMemoryPool.Account memory;
     private final boolean zeroCopy;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
+
+/**
+ * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is the
+ * estimate for the next ones.
+ */
+final AtomicInteger lastReadBytes = new AtomicInteger();
 
     /**
      * Creates a context.

@@ -177,7 +177,7 @@ public final class CachedLog implements ReplicaLog {
         Entry records = lastWithRecords(read);
         long from = read.isEmpty() ? Long.MAX_VALUE : read.get(read.size() - 1).index() + 1;
         long until = Math.min(toIndex, lastIndexInFiles());
-        if (records != null && from <= until) {
+        if (records != null && from <= until && records.payload().sizeBytes() <= ReadAheadCache.ENTRY_BYTES_MAX) {
             long next = offsets.nextOffset(records.payload(), offsets.baseOffset(records.payload()));
             var unused = readAheadCache.prefetch(this, next, () -> blocking(() -> log.read(from, until, maxBytes)));
         }

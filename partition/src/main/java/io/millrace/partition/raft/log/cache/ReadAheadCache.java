@@ -25,7 +25,7 @@ public final class ReadAheadCache {
     private static final int EVICTION_AGE_PER_SLOT = 4;
 
     /** Larger entries are not kept, because no budget accounts for the slots. */
-    private static final int ENTRY_BYTES_MAX = 4 << 20;
+    static final int ENTRY_BYTES_MAX = 4 << 20;
 
     /** Identifies an expected read. */
     private record Key(CachedLog log, long offset) {}
