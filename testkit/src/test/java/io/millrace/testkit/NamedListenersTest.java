@@ -330,7 +330,7 @@ class NamedListenersTest {
                 // Try another port.
             }
         }
-        return PORTS.get(name + broker);
+        return Objects.requireNonNull(PORTS.get(name + broker));
     }
 
     private static boolean isOn(String listener, Node node) {

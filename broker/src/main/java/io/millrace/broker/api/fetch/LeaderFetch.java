@@ -105,7 +105,11 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
             int limit = Math.min(budget, Math.min(maxBytes, backend.partitionBytesMax()));
             if (!waits) {
                 return new MultiPartitionFetch.PendingFetch(
-                        window.submit(Math.max(limit, context.lastReadBytes.get()), granted -> readNow(target, offset, Math.min(limit, granted)), this::count), () -> {});
+                        window.submit(
+                                Math.max(limit, context.lastReadBytes.get()),
+                                granted -> readNow(target, offset, Math.min(limit, granted)),
+                                this::count),
+                        () -> {});
             }
             if (!waiting) { // a waiting fetch holds memory only for the records that it already has
                 waiting = true;
@@ -125,7 +129,10 @@ final class LeaderFetch implements ThrottledRead.Reader<LeaderReadApi.Fetched> {
 
         private int count(PartitionReply reply) {
             int bytes = ((PartitionReply.Fetched) reply).batches().sizeBytes();
-            bytesRead.addAndGet(bytes); if (bytes > 0) { context.lastReadBytes.set(bytes); }
+            bytesRead.addAndGet(bytes);
+            if (bytes > 0) {
+                context.lastReadBytes.set(bytes);
+            }
             return bytes;
         }
     }

@@ -1,6 +1,5 @@
 package io.millrace.broker.api.fetch;
 
-import io.millrace.protocol.record.RecordLimits;
 import io.millrace.broker.api.memory.OutboundResponse;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.metadata.TopicLookup;
@@ -18,6 +17,7 @@ import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordLimits;
 import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -207,7 +207,16 @@ public final class LeaderReadApi {
             problem = backend.errors().toApiError(e);
         }
         return new MultiPartitionFetch.FetchSpec(
-                at.source().topic(), at.source().partition(), at.offset(), Math.max(1, Math.min(at.maxBytes(), Math.max(backend.partitionBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX))), target, problem);
+                at.source().topic(),
+                at.source().partition(),
+                at.offset(),
+                Math.max(
+                        1,
+                        Math.min(
+                                at.maxBytes(),
+                                Math.max(backend.partitionBytesMax(), RecordLimits.ORDINARY_REQUEST_BYTES_MAX))),
+                target,
+                problem);
     }
 
     /** Drops the records of topics to which the caller has lost access while the fetch was waiting. */

@@ -1,6 +1,5 @@
 package io.millrace.broker.api.fetch;
 
-import java.util.concurrent.atomic.AtomicInteger;
 import io.millrace.broker.api.memory.ResponseMemoryPool;
 import io.millrace.broker.api.request.RequestContext;
 import io.millrace.broker.routing.PartitionCall;
@@ -17,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * The reads of one client call. It keeps them within the call's response memory, and cancels them when the call ends.
@@ -31,11 +31,11 @@ public final class ReadContext {
     private final boolean zeroCopy;
     private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
 
-/**
- * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is the
- * estimate for the next ones.
- */
-final AtomicInteger lastReadBytes = new AtomicInteger();
+    /**
+     * The size of the latest read that returned records. A read exceeds its limit if its first batch does, so this is the
+     * estimate for the next ones.
+     */
+    final AtomicInteger lastReadBytes = new AtomicInteger();
 
     /**
      * Creates a context.
