@@ -329,9 +329,9 @@ public final class GroupApi {
 
     /** Selects the partitions of an authorized reset, and looks up their new offsets. */
     public CompletionStage<List<GroupCoordinatorClient.Reset>> planReset(
-            ResetOffsetsRequest request, Map<PartitionKey, Long> before, RequestContext context) {
-        List<PartitionTarget> consumed = before.keySet().stream()
-                .flatMap(key -> topics.topicWithId(key.topicId()).stream())
+            ResetOffsetsRequest request, List<Long> topicIds, Map<PartitionKey, Long> before, RequestContext context) {
+        List<PartitionTarget> consumed = topicIds.stream()
+                .flatMap(id -> topics.topicWithId(id).stream())
                 .map(topic -> topics.partition(topic, 0))
                 .toList();
         List<PartitionTarget> chosen = request.getPartitionsCount() == 0

@@ -121,7 +121,7 @@ final class Acquisition {
                 .thenComposeAsync(
                         leases -> {
                             memory.resize(bytesMax);
-                            return new MessageReader(backend.reader())
+                            return new MessageReader(backend.reader(), acquired.readCommitted())
                                     .read(leases.stream().map(Lease::location).toList(), bytesMax, stamps::put);
                         },
                         backend.executor())

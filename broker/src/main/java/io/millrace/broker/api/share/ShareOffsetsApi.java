@@ -38,6 +38,8 @@ public final class ShareOffsetsApi {
     /** @param offset negative to leave the choice to {@code auto.offset.reset} */
     public record NewStart(ResettableTopic topic, int partition, long offset) {}
 
+    private record Positions(List<Long> topicIds, Map<PartitionKey, Long> offsets) {}
+
     private final ShareBackend backend;
     private final GroupApi groups;
 
@@ -50,25 +52,27 @@ public final class ShareOffsetsApi {
     public CompletionStage<ResetOffsetsResponse> resetShareGroup(ResetOffsetsRequest request, RequestContext caller) {
         long deadline = backend.deadline(caller);
         return groups.runReset(request, caller, RESET_ACTION, () -> currentOffsets(request.getGroup(), deadline)
-                .thenComposeAsync(before -> groups.planReset(request, before, caller), backend.executor())
+                .thenComposeAsync(
+                        before -> groups.planReset(request, before.topicIds(), before.offsets(), caller),
+                        backend.executor())
                 .thenComposeAsync(plan -> apply(request, plan, caller, deadline), backend.executor()));
     }
 
-    private CompletionStage<Map<PartitionKey, Long>> currentOffsets(String group, long deadline) {
+    private CompletionStage<Positions> currentOffsets(String group, long deadline) {
         checkName("group", group);
         return backend.coordinators().describe(group, deadline).handle((described, thrown) -> {
             Map<PartitionKey, Long> offsets = new TreeMap<>();
             if (thrown != null) {
                 if (ApiException.unwrap(thrown) instanceof ApiException known
                         && known.error() instanceof ApiError.UnknownGroup) {
-                    return offsets;
+                    return new Positions(List.of(), offsets);
                 }
                 throw new CompletionException(ApiException.unwrap(thrown));
             } else if (!described.members().isEmpty()) {
                 throw new ApiError.GroupNotEmpty(group, described.members().size()).asException();
             }
             described.partitions().forEach(it -> offsets.put(it.partition(), Math.max(0, it.startOffset())));
-            return offsets;
+            return new Positions(described.topicIds(), offsets);
         });
     }
 

@@ -20,8 +20,9 @@ import java.util.stream.Collectors;
 public final class MessageReader {
     private final PartitionReader reader;
 
-    public MessageReader(PartitionReader reader) {
-        this.reader = reader.withIsolation(false); // The scan has applied the isolation level.
+    /** @param readCommitted whether aborted records count as deleted, and those of open transactions as unavailable */
+    public MessageReader(PartitionReader reader, boolean readCommitted) {
+        this.reader = reader.withIsolation(readCommitted);
     }
 
     /**

@@ -63,7 +63,7 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
         deadLetters.complete(new DeadLetterWriter(
                 topics,
                 new DeadLetterTopics(metadata, controller),
-                new MessageReader(reader),
+                new MessageReader(reader, /* readCommitted= */ false),
                 producer,
                 access.quotas().produce()));
     }

@@ -88,8 +88,8 @@ final class LeaseManager {
         state.transition(chosen, message -> message.next(Status.LEASED)
                 .setCount(message.delivery.getCount() + 1)
                 .setMemberId(request.memberId())
+                .setSessionId(request.sessionId())
                 .setLeaseMillis(leaseMillis));
-        chosen.forEach(message -> message.sessionId = request.sessionId());
         state.count(Outcome.DELIVERED, chosen.size());
         return ShareReply.Acquired.of(
                 chosen.stream()
@@ -98,7 +98,8 @@ final class LeaseManager {
                 leaseMillis,
                 chosen.stream()
                         .mapToInt(message -> message.stored.getSizeBytes())
-                        .sum());
+                        .sum(),
+                state.settings.readCommitted());
     }
 
     /** Takes from as few partitions as possible, oldest first. A probe is a partition's newest message instead. */
@@ -173,7 +174,7 @@ final class LeaseManager {
             } else if (remaining <= 0) {
                 return;
             } else if (deliverableTo(entry.getValue().request()).findAny().isPresent()) {
-                ShareReply empty = new ShareReply.Acquired(List.of(), state.settings.leaseMillis(), 0);
+                ShareReply empty = new ShareReply.Acquired(List.of(), state.settings.leaseMillis(), 0, true);
                 for (Long waitId : entry.getValue().waitIds()) {
                     context.completions.add(new StateChange.Completion<>(waitId, empty));
                 }
@@ -296,7 +297,7 @@ final class LeaseManager {
     /** A disconnected member may still be processing its messages, so it keeps them if the group orders keys. */
     void endSession(String memberId, ShareCommand.EndSession end) {
         List<TrackedMessage> held = state.index().leased().stream()
-                .filter(it -> it.sessionId == end.sessionId()
+                .filter(it -> it.delivery.getSessionId() == end.sessionId()
                         && it.delivery.getMemberId().equals(memberId))
                 .toList();
         if (!end.disconnected() && !state.settings.kafkaDefaults()) {

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
@@ -108,10 +109,15 @@ public record PortableShareState(Map<String, String> settings, List<Cursor> curs
                 state.messages.isEmpty() ? 0 : state.messages.lastKey());
     }
 
-    /** Adds the messages and cursors of the topics in which the group has no cursors yet. */
+    /**
+     * Adds the messages and cursors of the topics in which the group has no start offsets yet. It also replaces the
+     * settings of a Kafka group that has none at all, because Kafka's defaults would discard the failed messages.
+     */
     ShareReply addTo(ShareGroupState state, ShareLimits limits) {
-        Set<Long> consumed =
-                state.cursors.keySet().stream().map(PartitionKey::topicId).collect(Collectors.toSet());
+        Set<Long> consumed = state.cursors.values().stream()
+                .filter(it -> it.getPosition() != ShareEffect.UNDECIDED)
+                .map(StoredCursor::getTopicId)
+                .collect(Collectors.toSet());
         List<Cursor> newCursors = cursors.stream()
                 .filter(it -> !consumed.contains(it.key().topicId()))
                 .toList();
@@ -120,11 +126,21 @@ public record PortableShareState(Map<String, String> settings, List<Cursor> curs
                 .filter(it -> !consumed.contains(it.location().partition().topicId()))
                 .forEach(it -> newMessages.put(it.location(), it));
         state.messages.values().forEach(tracked -> newMessages.remove(tracked.location()));
+        long addedCursors = newCursors.stream()
+                .filter(it -> !state.cursors.containsKey(it.key()))
+                .count();
         // Each topic can have a redrive cursor in addition to those of its partitions.
-        if (state.cursors.size() + newCursors.size() > 2 * limits.partitionsMax()
+        if (state.cursors.size() + addedCursors > 2 * limits.partitionsMax()
                 || state.messages.size() + newMessages.size() > limits.groupTrackedMax()) {
             return new ShareReply.Rejected(new ApiError.PolicyViolation("the share group would have more than "
                     + limits.partitionsMax() + " partitions or " + limits.groupTrackedMax() + " unfinished messages"));
+        }
+        if (state.settings.kafkaDefaults() && consumed.isEmpty() && state.messages.isEmpty()) {
+            state.write(state.header.toBuilder()
+                    .clearSettingsOnly()
+                    .clearLeftByDelete()
+                    .clearOverrides()
+                    .putAllOverrides(new TreeMap<>(settings)));
         }
         StoredShareMessages.Builder added = StoredShareMessages.newBuilder();
         long sequence = state.messages.isEmpty() ? 0 : state.messages.lastKey();

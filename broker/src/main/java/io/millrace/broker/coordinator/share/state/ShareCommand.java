@@ -45,7 +45,7 @@ public sealed interface ShareCommand {
         }
     }
 
-    /** Releases the leases that this coordinator has granted to a Kafka share session. */
+    /** Releases the leases of a Kafka share session. */
     record EndSession(String group, String memberId, long sessionId, boolean disconnected) implements ShareCommand {}
 
     /**

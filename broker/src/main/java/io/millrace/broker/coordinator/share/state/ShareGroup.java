@@ -34,6 +34,9 @@ final class ShareGroup {
 
     private static final long POSTPONE_MILLIS = 1_000;
 
+    /** The time that a member gets to find a new coordinator, in addition to its heartbeat interval. */
+    private static final long REJOIN_MILLIS = 10_000;
+
     private record Session(String clientId, String host, List<Long> topicIds, long untilMillis) {}
 
     private record JoinKey(String group, String memberId) {}
@@ -55,6 +58,9 @@ final class ShareGroup {
 
     private long checkAtMillis;
 
+    /** Until when members of the previous coordinator may still be unknown. */
+    private long rejoinUntilMillis;
+
     ShareGroup(String name, ShareContext context) {
         this.context = context;
         this.state = new ShareGroupState(name, context);
@@ -62,6 +68,13 @@ final class ShareGroup {
         this.leases = new LeaseManager(state, context, breaker);
         this.scans = new ScanPlanner(state, context);
         this.deadLetters = new DeadLetterPlanner(state, context);
+    }
+
+    void onLoaded() {
+        chargeOwner();
+        if (state.header.getHasMembers()) {
+            rejoinUntilMillis = context.nowMillis + state.settings.heartbeatMillis() + REJOIN_MILLIS;
+        }
     }
 
     ShareReply handle(ShareCommand command, LongPredicate isDeleted, int brokerId) {
@@ -135,6 +148,9 @@ final class ShareGroup {
         if (full.isPresent()) {
             return new ShareReply.Rejected(full.get());
         }
+        if (heartbeat.kafkaHost().isEmpty()) {
+            useNativeDefaultsIfNew();
+        }
         // This comes first, because the cursors of earlier topics remain if a later topic is rejected.
         recordConsumer(heartbeat.runAs(), !members.containsKey(memberId));
         List<Long> topicIds = new ArrayList<>();
@@ -164,6 +180,15 @@ final class ShareGroup {
         return new ShareReply.Joined(ready, state.settings.heartbeatMillis());
     }
 
+    /** Configs from a Kafka admin client must not cost a native group its backlog and its dead letters. */
+    private void useNativeDefaultsIfNew() {
+        if (state.header.getSettingsOnly()) {
+            StoredShareGroup.Builder header = state.header.toBuilder();
+            ShareSettings.KAFKA.keySet().forEach(header::removeOverrides);
+            state.write(header);
+        }
+    }
+
     /** Only a new member changes the host, or the members of one principal would cause a write with each heartbeat. */
     private void recordConsumer(RunAs runAs, boolean joins) {
         StoredShareGroup.Builder header = state.header.toBuilder()
@@ -188,7 +213,8 @@ final class ShareGroup {
     private void alter(ShareCommand.Alter alter) {
         StoredShareGroup.Builder header = state.header.toBuilder();
         alter.reset().forEach(header::removeOverrides);
-        state.write(header.clearUnusedSinceMillis().putAllOverrides(new TreeMap<>(alter.changes())));
+        state.write(
+                header.clearUnusedSinceMillis().clearLeftByDelete().putAllOverrides(new TreeMap<>(alter.changes())));
         if (state.settings.breakerPercent() == 0) {
             breaker.close();
         }
@@ -197,10 +223,16 @@ final class ShareGroup {
     private ShareReply reset(ShareCommand.Reset reset, LongPredicate isDeleted) {
         if (consumerCount() > 0) {
             return new ShareReply.Rejected(new ApiError.GroupNotEmpty(state.name, consumerCount()));
+        } else if (context.nowMillis < rejoinUntilMillis) {
+            return new ShareReply.Rejected(new ApiError.CoordinatorUnavailable(
+                    "the share group's new coordinator is waiting for its members; retry in a few seconds"));
         } else if (state.header.getSettingsOnly() && reset.nonce().isEmpty()) {
             return new ShareReply.Rejected(new ApiError.UnknownGroup(state.name));
         }
         ShareReply reply = scans.reset(reset, isDeleted);
+        if (!reset.kafka() && reply instanceof ShareReply.WasReset) {
+            useNativeDefaultsIfNew();
+        }
         adoptIfWithoutConsumer();
         return reply;
     }
@@ -231,7 +263,11 @@ final class ShareGroup {
             state.write(state.header.toBuilder().setUnusedSinceMillis(unused ? Math.max(1, context.nowMillis) : 0));
         }
         if (!unused && state.header.getSettingsOnly()) {
-            state.write(state.header.toBuilder().clearSettingsOnly());
+            state.write(state.header.toBuilder().clearSettingsOnly().clearLeftByDelete());
+        }
+        boolean hasMembers = !members.isEmpty() || context.nowMillis < rejoinUntilMillis;
+        if (hasMembers != state.header.getHasMembers()) {
+            state.write(state.header.toBuilder().setHasMembers(hasMembers));
         }
         deadLetters.startWrites();
         chargeOwner();
@@ -252,11 +288,18 @@ final class ShareGroup {
     /** Returns whether the group has held nothing but its settings for too long. */
     boolean hasExpired() {
         long sinceMillis = state.header.getUnusedSinceMillis();
-        return sinceMillis != 0 && context.nowMillis - sinceMillis >= UNUSED_MILLIS_MAX;
+        return sinceMillis != 0 && context.nowMillis - sinceMillis >= UNUSED_MILLIS_MAX && !retainsKafkaConfigs();
+    }
+
+    /** Returns whether a later Kafka consumer may depend on the configs, for example to start at the earliest offset. */
+    boolean retainsKafkaConfigs() {
+        return state.settings.kafkaDefaults()
+                && !state.header.getLeftByDelete()
+                && !state.header.getOverridesMap().equals(ShareSettings.KAFKA);
     }
 
     /** Updates what the group counts against its owner's fair shares. The owner never changes. */
-    void chargeOwner() {
+    private void chargeOwner() {
         charge(context.groups, 1);
         charge(context.members, members.size());
         charge(context.partitions, state.cursors.size());
@@ -318,6 +361,10 @@ final class ShareGroup {
                 breaker.isOpen(),
                 summaries,
                 partitions,
+                state.cursors.keySet().stream()
+                        .map(PartitionKey::topicId)
+                        .distinct()
+                        .toList(),
                 resolved,
                 brokerId);
     }

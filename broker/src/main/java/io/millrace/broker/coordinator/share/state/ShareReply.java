@@ -29,9 +29,12 @@ public sealed interface ShareReply {
         }
     }
 
-    /** @param sizeBytes the total size of the messages, which is enough to read them */
-    record Acquired(List<LeaseRun> runs, int leaseMillis, int sizeBytes) implements ShareReply {
-        public static Acquired of(List<Lease> leases, int leaseMillis, int sizeBytes) {
+    /**
+     * @param sizeBytes the total size of the messages, which is enough to read them
+     * @param readCommitted the current isolation level, which can be stricter than that of the scan
+     */
+    record Acquired(List<LeaseRun> runs, int leaseMillis, int sizeBytes, boolean readCommitted) implements ShareReply {
+        public static Acquired of(List<Lease> leases, int leaseMillis, int sizeBytes, boolean readCommitted) {
             List<LeaseRun> runs = new ArrayList<>();
             LeaseRun run = null;
             for (Lease lease : leases) {
@@ -42,7 +45,7 @@ public sealed interface ShareReply {
                     runs.add(run);
                 }
             }
-            return new Acquired(runs, leaseMillis, sizeBytes);
+            return new Acquired(runs, leaseMillis, sizeBytes, readCommitted);
         }
 
         public List<Lease> leases() {
@@ -79,6 +82,7 @@ public sealed interface ShareReply {
     /**
      * @param settings all settings, including defaults
      * @param settingsOnly whether the group only holds the configs of a Kafka client
+     * @param topicIds all topics of the group, including those without a start offset
      * @param redrives by the id of a dead-letter topic
      */
     record Described(
@@ -88,6 +92,7 @@ public sealed interface ShareReply {
             boolean paused,
             List<MemberSummary> members,
             List<PartitionProgress> partitions,
+            List<Long> topicIds,
             Map<Long, RedriveProgress> redrives,
             int coordinator)
             implements ShareReply {}

@@ -55,7 +55,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     public void start(long nowMillis, long wallMillis) {
         wallOffsetMillis = wallMillis - nowMillis;
         context.nowMillis = wallMillis;
-        groups.values().forEach(ShareGroup::chargeOwner);
+        groups.values().forEach(ShareGroup::onLoaded);
     }
 
     @Override
@@ -151,13 +151,21 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         return dispatch(command);
     }
 
-    /** Deletes the caller's oldest unused configs. A Kafka client has no other way to free their capacity. */
+    /** Deletes the caller's oldest leftover configs, if that frees enough capacity for a new group. */
     private void evictSettings() {
         groups.values().stream()
-                .filter(it ->
-                        it.state.header.getSettingsOnly() && it.state.owner().equals(context.caller))
+                .filter(it -> it.state.header.getSettingsOnly() && !it.retainsKafkaConfigs())
+                .filter(it -> it.state.owner().equals(context.caller))
                 .min(Comparator.comparingLong(it -> it.state.header.getUnusedSinceMillis()))
+                .filter(oldest -> fitsAfterOneEviction())
                 .ifPresent(this::delete);
+    }
+
+    private boolean fitsAfterOneEviction() {
+        context.groups.add(context.caller, -1);
+        boolean fits = context.groups.available(context.caller) > 0;
+        context.groups.add(context.caller, 1);
+        return fits;
     }
 
     private ShareReply deleteExceptKafkaConfigs(ShareGroup group) {
@@ -169,8 +177,11 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
                 && !header.getOverridesMap().equals(ShareSettings.KAFKA)) {
             ShareGroup configs = new ShareGroup(group.state.name, context);
             groups.put(group.state.name, configs);
-            configs.state.write(
-                    header.toBuilder().clearPaused().clearUnusedSinceMillis().setSettingsOnly(true));
+            configs.state.write(header.toBuilder()
+                    .clearPaused()
+                    .clearUnusedSinceMillis()
+                    .setSettingsOnly(true)
+                    .setLeftByDelete(true));
             configs.advance();
         }
         return reply;

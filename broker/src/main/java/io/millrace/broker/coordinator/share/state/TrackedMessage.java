@@ -13,9 +13,6 @@ final class TrackedMessage implements Comparable<TrackedMessage> {
     /** When the lease, the delay or the time to live ends. {@link MessageIndex} maintains it. */
     long dueMillis = Long.MAX_VALUE;
 
-    /** The Kafka share session of the latest lease, or 0. It is not stored, because a lease also ends by expiring. */
-    long sessionId;
-
     TrackedMessage(StoredShareMessage stored) {
         this.stored = stored;
         this.delivery = stored.getDelivery();

@@ -148,8 +148,9 @@ final class ShareDescribeHandlers {
         byTopic.forEach((name, partitions) -> result.topics()
                 .add(new DescribeShareGroupOffsetsResponseTopic()
                         .setTopicName(name)
-                        .setTopicId(apis.metadata()
-                                .topic(name, caller)
+                        .setTopicId(Optional.of(name)
+                                .filter(visible)
+                                .flatMap(allowed -> apis.metadata().topic(allowed, caller))
                                 .map(topic -> ids.toUuid(topic.id()))
                                 .orElse(Uuid.ZERO_UUID))
                         .setPartitions(partitions)));

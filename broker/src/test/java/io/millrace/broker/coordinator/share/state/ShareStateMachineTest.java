@@ -22,6 +22,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests one group on one partition. Effects complete at once, except for scans at the end of the log. */
 class ShareStateMachineTest {
@@ -332,6 +334,7 @@ class ShareStateMachineTest {
     void kafkaGroupBoundsItsLeasesAndDiscardsAfterFiveDeliveries() {
         send(new ShareCommand.Alter("g", Map.of("partition.max.leases", "1"), List.of(), "n", true));
         produce(0, 1);
+        joinWithKafka("g");
         join(Map.of());
         failOver();
         produce(0, 2);
@@ -356,18 +359,88 @@ class ShareStateMachineTest {
     }
 
     @Test
-    void unusedKafkaConfigsMakeWayForNewGroups() {
-        join(Map.of());
+    void onlyTheConfigsOfDeletedGroupsExpireOrMakeWayForNewGroups() {
         for (int i = 0; i < ShareLimits.DEFAULT.groupsMax(); i++) {
-            now++;
-            assertThat(send(new ShareCommand.Alter("k" + i, Map.of("lease.ms", "100"), List.of(), "n", true)))
-                    .isInstanceOf(ShareReply.Described.class);
+            configureForKafka("k" + i);
         }
+        assertThat(configureForKafka("new")).isInstanceOf(ShareReply.Rejected.class);
+        for (String group : List.of("k1", "k2", "k3")) {
+            now++;
+            joinWithKafka(group);
+            send(new ShareCommand.Leave(group, "a"));
+            send(new ShareCommand.Delete(group, true));
+        }
+        configureForKafka("k1");
         failOver();
-        assertThat(((ShareReply.Listed) send(new ShareCommand.ListGroups(""))).groups())
-                .extracting(ShareReply.GroupSummary::group)
-                .contains("g", "k1")
-                .doesNotContain("k0");
+        configureForKafka("new");
+        assertThat(groupNames()).contains("k3", "new").doesNotContain("k2");
+        advance(ShareGroup.UNUSED_MILLIS_MAX);
+        assertThat(groupNames()).contains("k0", "k1", "new").doesNotContain("k3");
+    }
+
+    @Test
+    void refusedGroupEvictsNothing() {
+        caller = new Owner("User:bob", false);
+        configureForKafka("old");
+        joinWithKafka("old");
+        send(new ShareCommand.Leave("old", "a"));
+        send(new ShareCommand.Delete("old", true));
+        machine.capacities().get(0).add(caller, ShareLimits.DEFAULT.groupsMax());
+        assertThat(configureForKafka("new")).isInstanceOf(ShareReply.Rejected.class);
+        assertThat(groupNames()).containsExactly("old");
+    }
+
+    @Test
+    void firstUseDecidesTheDefaultsOfAGroupWithKafkaConfigs() {
+        List.of("g", "reset", "kafka").forEach(this::configureForKafka);
+        var starts = List.of(new ShareCommand.StartOffsets(new ShareCommand.SubscribedTopic("t", 5, 1), Map.of(0, 0L)));
+        join(Map.of());
+        send(new ShareCommand.Reset("reset", starts, List.of(), Optional.of("n"), false));
+        send(new ShareCommand.Reset("kafka", starts, List.of(), Optional.of("n"), true));
+        assertThat(List.of("g", "reset", "kafka"))
+                .map(name -> ((ShareReply.Described) send(new ShareCommand.Describe(name))).overridden())
+                .containsExactly(Set.of("lease.ms"), Set.of("lease.ms"), Set.of("lease.ms", "defaults"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void restoreReplacesAKafkaGroupThatHasNotFetched(boolean joined) {
+        configureForKafka("g");
+        if (joined) {
+            joinWithKafka("g");
+        }
+        produce(0, 3);
+        var cursor = new PortableShareState.Cursor(PARTITION, 0, 2, 0, 0, 0, List.of());
+        var failed = new PortableShareState.Unfinished(
+                new MessageLocation(PARTITION, 0), 0, now, 1, 1, 0, Optional.of("bad"));
+        send(new ShareCommand.Import("g", new PortableShareState(Map.of(), List.of(cursor), List.of(failed)), "n"));
+        assertThat(deadLetters).hasSize(1);
+        assertThat(acquire("a", 9)).containsExactly(2L);
+    }
+
+    @Test
+    void sessionReleasesOnlyItsOwnLeasesAfterAFailover() {
+        produce(0, 2);
+        join(Map.of());
+        acquire("a", 1);
+        send(new ShareCommand.Acquire("g", "a", Set.of(5L), Set.of(), 1, 1_000, 7));
+        settle("a", Action.RENEW, 1);
+        failOver();
+        send(new ShareCommand.EndSession("g", "a", 7, false));
+        assertThat(acquire("b", 9)).containsExactly(1L);
+    }
+
+    @Test
+    void resetAfterAFailoverWaitsOnlyIfTheGroupHadMembers() {
+        join(Map.of());
+        failOver();
+        failOver();
+        assertThat(reset(1, Map.of(0, 0L)))
+                .isInstanceOfSatisfying(ShareReply.Rejected.class, it -> assertThat(it.error())
+                        .isInstanceOf(ApiError.CoordinatorUnavailable.class));
+        advance(15_000);
+        failOver();
+        assertThat(reset(1, Map.of(0, 0L))).isInstanceOf(ShareReply.WasReset.class);
     }
 
     @Test
@@ -376,6 +449,7 @@ class ShareStateMachineTest {
         join(Map.of("max.retries", "1"));
         acquire("a", 2);
         failOver();
+        advance(15_000);
         assertThat(reset(1, Map.of(0, 0L))).isInstanceOf(ShareReply.Rejected.class);
         settle("a", Action.ACKNOWLEDGE, 0);
         settle("a", Action.RELEASE, 1);
@@ -448,6 +522,20 @@ class ShareStateMachineTest {
     private ShareReply reset(int partitions, Map<Integer, Long> offsets) {
         var start = new ShareCommand.StartOffsets(new ShareCommand.SubscribedTopic("t", 5, partitions), offsets);
         return send(new ShareCommand.Reset("g", List.of(start), List.of(), Optional.of("n"), true));
+    }
+
+    private ShareReply configureForKafka(String group) {
+        return send(new ShareCommand.Alter(group, Map.of("lease.ms", "100"), List.of(), "n", true));
+    }
+
+    private void joinWithKafka(String group) {
+        var topics = List.of(new ShareCommand.SubscribedTopic("t", 5, 1));
+        send(new ShareCommand.Heartbeat(group, "a", "", topics, "n", RunAs.NONE, Optional.of("host")));
+    }
+
+    private List<String> groupNames() {
+        return ((ShareReply.Listed) send(new ShareCommand.ListGroups("")))
+                .groups().stream().map(ShareReply.GroupSummary::group).toList();
     }
 
     private void produce(long key, int count) {

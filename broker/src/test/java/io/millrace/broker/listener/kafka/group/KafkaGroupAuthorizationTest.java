@@ -28,6 +28,8 @@ import io.millrace.shaded.kafka.common.message.DeleteShareGroupOffsetsResponseDa
 import io.millrace.shaded.kafka.common.message.DescribeGroupsRequestData;
 import io.millrace.shaded.kafka.common.message.DescribeGroupsResponseData;
 import io.millrace.shaded.kafka.common.message.DescribeGroupsResponseData.DescribedGroup;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsRequestData;
+import io.millrace.shaded.kafka.common.message.DescribeShareGroupOffsetsResponseData;
 import io.millrace.shaded.kafka.common.message.FindCoordinatorRequestData;
 import io.millrace.shaded.kafka.common.message.FindCoordinatorResponseData;
 import io.millrace.shaded.kafka.common.message.JoinGroupRequestData;
@@ -204,6 +206,7 @@ class KafkaGroupAuthorizationTest {
                             .responses())
                     .extracting(topic -> topic.partitions().get(0).errorCode())
                     .containsExactly(NONE, TOPIC_DENIED);
+            assertThat(describeShareOffsets(alice)).containsExactlyInAnyOrder(NONE, TOPIC_DENIED);
             assertThat(alice.call(delete, 0, DeleteShareGroupOffsetsResponseData.class)
                             .errorCode())
                     .isEqualTo(GROUP_DENIED);
@@ -231,6 +234,20 @@ class KafkaGroupAuthorizationTest {
                         .topicPartitions())
                 .hasSize(1);
         client.call(join.setMemberEpoch(-1), 1, type);
+    }
+
+    private static List<Short> describeShareOffsets(KafkaTestClient client) throws IOException {
+        var group = new DescribeShareGroupOffsetsRequestData.DescribeShareGroupOffsetsRequestGroup()
+                .setGroupId("granted")
+                .setTopics(NAMES.stream()
+                        .map(name -> new DescribeShareGroupOffsetsRequestData.DescribeShareGroupOffsetsRequestTopic()
+                                .setTopicName(name)
+                                .setPartitions(List.of(0)))
+                        .toList());
+        var request = new DescribeShareGroupOffsetsRequestData().setGroups(List.of(group));
+        return client.call(request, 0, DescribeShareGroupOffsetsResponseData.class).groups().get(0).topics().stream()
+                .map(topic -> topic.partitions().get(0).errorCode())
+                .toList();
     }
 
     private static List<Short> commit(KafkaTestClient client, String group) throws IOException {

@@ -10,6 +10,7 @@ import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.ShareAcknowledgeRequestData;
 import io.millrace.shaded.kafka.common.message.ShareAcknowledgeResponseData;
@@ -53,6 +54,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests KIP-932 with Kafka's clients and with raw requests. Each test has a topic and a group of the same name. */
 @Tag("slow")
@@ -190,6 +193,56 @@ class ShareGroupProtocolTest {
             commit(consumer);
         }
         assertThat(startOffset("limited")).isOne();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void readCommittedAppliesToRecordsThatWereReadAhead(boolean commits) throws Exception {
+        String name = "isolated-" + commits;
+        fill(name, "a-first");
+        set(name, "ordering", "key");
+        Properties properties = KafkaTestClient.properties(broker.clientPort());
+        properties.put("transactional.id", name);
+        try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer());
+                var consumer = consumer(name, "implicit")) {
+            producer.initTransactions();
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>(name, "a", "open")).get();
+            poll(consumer, "a-first");
+            set(name, "share.isolation.level", "read_committed");
+            commit(consumer);
+            assertThat(consumer.poll(Duration.ofMillis(500))).isEmpty();
+            if (commits) {
+                producer.commitTransaction();
+                poll(consumer, "open");
+            } else {
+                producer.abortTransaction();
+            }
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>(name, "a", "last")).get();
+            producer.commitTransaction();
+            poll(consumer, "last");
+        }
+    }
+
+    @Test
+    void resetOfAllTopicsIncludesOneThatWasNeverFetched() throws Exception {
+        fill("idle", "one");
+        var join = new ShareGroupHeartbeatRequestData()
+                .setGroupId("idle")
+                .setMemberId("member")
+                .setSubscribedTopicNames(List.of("idle"));
+        try (var client = new KafkaTestClient(broker.clientPort())) {
+            client.call(join, 1, ShareGroupHeartbeatResponseData.class);
+            client.call(join.setMemberEpoch(-1), 1, ShareGroupHeartbeatResponseData.class);
+        }
+        var reset = QueueServiceGrpc.newBlockingStub(broker.channel())
+                .resetShareGroup(ResetOffsetsRequest.newBuilder()
+                        .setGroup("idle")
+                        .setOffset(1)
+                        .build());
+        assertThat(reset.getOffsetsList()).hasSize(1);
+        assertThat(startOffset("idle")).isOne();
     }
 
     private static long startOffset(String name) throws Exception {
