@@ -106,6 +106,8 @@ public record BrokerSettings(
                 TopicSetting.MAX_MESSAGE_BYTES, (long) messageBytesMax);
     }
 
+public long producerExpiryMillis() { return partition.producerExpiryMillis(); }
+
     /** Returns the addresses that the broker listens on. */
     public List<ListenAddress> listenAddresses() {
         String host = cluster.bind().host().equals(cluster.address().host()) ? "cluster.host" : "cluster.bind-host";

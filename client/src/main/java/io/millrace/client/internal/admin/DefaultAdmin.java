@@ -1,5 +1,6 @@
 package io.millrace.client.internal.admin;
 
+import io.millrace.client.internal.queue.OffsetResetCaller;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;

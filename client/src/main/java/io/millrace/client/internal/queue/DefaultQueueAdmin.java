@@ -2,7 +2,6 @@ package io.millrace.client.internal.queue;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.OffsetReset;
-import io.millrace.client.internal.admin.OffsetResetCaller;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;

@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka.records;
 
+import java.util.stream.Collectors;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.metadata.MetadataApi;
 import io.millrace.broker.api.metadata.MetadataApi.CurrentLeader;
@@ -248,8 +249,8 @@ final class MetadataHandler {
             }
             response.topics().add(described.entry());
         }
-        if (alive.stream().anyMatch(id -> response.brokers().find(id) == null)) {
-            markMissingListeners(response, request.version());
+        Set<Integer> listed = response.brokers().stream().map(MetadataResponseBroker::nodeId).collect(Collectors.toSet());
+if (!listed.containsAll(alive)) { markMissingListeners(response, listed, request.version());
         }
         return data.includeClusterAuthorizedOperations()
                 ? response.setClusterAuthorizedOperations(clusterOperations(request))
@@ -257,9 +258,8 @@ final class MetadataHandler {
     }
 
     /** Reports the brokers that lack the client's listener as offline, and their partitions as leaderless. */
-    private static void markMissingListeners(MetadataResponseData response, int version) {
-        Errors error = version >= LISTENER_NOT_FOUND_VERSION ? Errors.LISTENER_NOT_FOUND : Errors.LEADER_NOT_AVAILABLE;
-        Predicate<Integer> omitted = id -> response.brokers().find(id) == null;
+    private static void markMissingListeners(MetadataResponseData response, Set<Integer> listed, int version) { Errors error = version >= LISTENER_NOT_FOUND_VERSION ? Errors.LISTENER_NOT_FOUND : Errors.LEADER_NOT_AVAILABLE;
+        Predicate<Integer> omitted = id -> !listed.contains(id);
         response.topics().stream().flatMap(topic -> topic.partitions().stream()).forEach(partition -> {
             partition.setOfflineReplicas(partition.replicaNodes().stream()
                     .filter(omitted.or(partition.offlineReplicas()::contains))

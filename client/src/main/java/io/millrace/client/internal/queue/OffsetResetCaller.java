@@ -1,4 +1,4 @@
-package io.millrace.client.internal.admin;
+package io.millrace.client.internal.queue;
 
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.protocol.TopicPartition;
