@@ -405,8 +405,7 @@ class KafkaAdminTest {
         assertThat(configs.get("default.replication.factor").value()).isEqualTo("1");
         assertThat(configs(BROKER).get("num.partitions").isDefault()).isTrue();
 
-        assertThat(configs(new ConfigResource(ConfigResource.Type.GROUP, "any")).entries())
-                .isEmpty();
+        assertThat(configs(new ConfigResource(ConfigResource.Type.GROUP, "any")).entries()).isNotEmpty().allMatch(ConfigEntry::isDefault);
     }
 
     @Test

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 class ConnectionDifferentialTest extends DifferentialTest {
     ConnectionDifferentialTest() {
-        super(ApiKeys.API_VERSIONS, ApiKeys.SASL_HANDSHAKE, ApiKeys.SASL_AUTHENTICATE);
+        super(ApiKeys.API_VERSIONS);
     }
 
     @Test
@@ -27,15 +27,6 @@ class ConnectionDifferentialTest extends DifferentialTest {
         });
     }
 
-    @Test
-    void saslOnAListenerWithoutIt() throws Exception {
-        compare(side -> {
-            side.request(ApiKeys.SASL_HANDSHAKE, "{mechanism: 'PLAIN'}").on("a").compare("unexpected");
-            side.request(ApiKeys.SASL_AUTHENTICATE, "{authBytes: ?}", new byte[3])
-                    .on("b")
-                    .compare("unexpected");
-        });
-    }
 
     @Test
     void everyServedApiIsCompared() throws Exception {

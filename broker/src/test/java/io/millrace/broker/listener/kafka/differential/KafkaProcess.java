@@ -26,7 +26,6 @@ final class KafkaProcess {
             start_kafka "$@" auto.create.topics.enable=false super.users=User:ANONYMOUS \
               authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
               transaction.abort.timed.out.transaction.cleanup.interval.ms=200
-              log.cleaner.backoff.ms=200
             echo started
             read -r || kill -9 $!
             """;

@@ -25,7 +25,7 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** One run of a scenario, against Kafka or Millrace. A scenario cannot tell which. */
+/** One run of a scenario, against Kafka or Millrace. A scenario does not know which. */
 final class Side implements AutoCloseable {
     static final String NO_TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAA";
     static final long SEED = Long.getLong("differential.seed", 1);
