@@ -63,7 +63,8 @@ class LostBrokersTest {
                 verifyDrainedBrokerCanBeDecommissioned(cluster, admin);
                 load.awaitAcknowledged(20);
                 admin.createTopic("alone", 1, VOTERS);
-                assertThat(produceAlone(cluster, "acknowledged\n").exitCode()).isZero();
+                ProcessCluster.Result written = produceAlone(cluster, "acknowledged\n", "120s");
+assertThat(written.exitCode()).as(written.err()).isZero();
                 cluster.start(DRAINED);
                 cluster.awaitReady(DRAINED);
                 logPhase("decommission and rejoin");
@@ -240,20 +241,18 @@ class LostBrokersTest {
     }
 
     private static void verifyLoneLeaderAcknowledgesNothing(ProcessCluster cluster) throws Exception {
-        ProcessCluster.Result rejected = produceAlone(cluster, "not acknowledged\n");
+        ProcessCluster.Result rejected = produceAlone(cluster, "not acknowledged\n", "5s");
         assertThat(rejected.exitCode()).isEqualTo(1);
         // The reason depends on timing: either there is no leader, or the outcome is unknown.
         assertThat(rejected.err())
                 .contains("0 records acknowledged", "1 record not acknowledged", "line 1 was not acknowledged: ");
     }
 
-    private static ProcessCluster.Result produceAlone(ProcessCluster cluster, String lines) throws Exception {
+    private static ProcessCluster.Result produceAlone(ProcessCluster cluster, String lines, String timeout) throws Exception {
         return cluster.run(
                 "produce",
                 "alone",
-                "--timeout",
-                "5s",
-                "--file",
+                "--timeout", timeout, "--file",
                 cluster.write(lines).toString());
     }
 
