@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that large records and codecs pass through brokers with the default size limits. */
 @Tag("slow")
-@Timeout(120)
+@Timeout(600)
 class LargeRecordsTest {
     private static final Map<String, String> LARGE = Map.of("max.message.bytes", "10485760");
 

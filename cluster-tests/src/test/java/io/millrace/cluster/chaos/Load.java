@@ -1,5 +1,7 @@
 package io.millrace.cluster.chaos;
 
+import io.millrace.client.producer.ProducerSettings;
+import java.time.Duration;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -32,6 +34,7 @@ final class Load implements AutoCloseable {
     private final List<Thread> threads = new ArrayList<>();
     private final Map<String, Integer> failures = new TreeMap<>();
     private volatile boolean stopping;
+    private ProducerSettings settings = ProducerSettings.DEFAULT;
 
     /** Creates the topic. */
     Load(List<String> addresses, int partitions, int replicationFactor) {
@@ -46,6 +49,11 @@ final class Load implements AutoCloseable {
             sent.add(new SentRecords(partition));
             gaps.add(new Gaps());
         }
+    }
+
+    /** Lets sends outlast an outage whose length depends on the machine. Call this before {@link #start}. */
+    void retryThroughOutages() {
+        settings = settings.withDeliveryTimeout(Duration.ofMinutes(10));
     }
 
     static String topic() {
@@ -76,7 +84,7 @@ final class Load implements AutoCloseable {
         SentRecords values = sent.get(partition);
         Gaps times = gaps.get(partition);
         times.begin(System.nanoTime());
-        try (Producer producer = client.newProducer()) {
+        try (Producer producer = client.newProducer(settings)) {
             long nextSendNanos = System.nanoTime();
             while (!stopping) {
                 LockSupport.parkNanos(nextSendNanos - System.nanoTime());

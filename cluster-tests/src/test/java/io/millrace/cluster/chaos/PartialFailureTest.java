@@ -102,6 +102,7 @@ class PartialFailureTest {
             int restarted = frozen % 3 + 1;
             int healthy = restarted % 3 + 1;
             try (Load load = new Load(cluster.addresses(), 6, 3)) {
+                load.retryThroughOutages();
                 load.start(60);
                 load.awaitAcknowledged(5);
                 cluster.pause(frozen);
@@ -161,6 +162,7 @@ class PartialFailureTest {
             try (Load load = new Load(
                             cluster.addresses(), Optional.of(cluster.security().caFile()), 5, 5);
                     MillraceClient admin = cluster.client()) {
+                load.retryThroughOutages();
                 load.start(50);
                 load.awaitAcknowledged(5);
                 cluster.pause(1);
