@@ -59,8 +59,7 @@ class ResultsPerMessageTest extends SingleBrokerTestBase {
         assertThat(response.getRecordCount()).isEqualTo(2);
         assertThat(reasons(response))
                 .containsExactly(ErrorReason.MESSAGE_TOO_LARGE, null, ErrorReason.INVALID_REQUEST, null);
-        assertThat(response.getResults(0).getError().getMetadataMap())
-                .containsEntry("limit_bytes", "1048588");
+        assertThat(response.getResults(0).getError().getMetadataMap()).containsEntry("limit_bytes", "1048588");
         assertThat(response.getResults(1).getWritten().getOffset()).isEqualTo(1);
         assertThat(response.getResults(3).getWritten())
                 .isEqualTo(ProduceResult.Written.newBuilder()

@@ -106,7 +106,9 @@ public record BrokerSettings(
                 TopicSetting.MAX_MESSAGE_BYTES, (long) messageBytesMax);
     }
 
-public long producerExpiryMillis() { return partition.producerExpiryMillis(); }
+    public long producerExpiryMillis() {
+        return partition.producerExpiryMillis();
+    }
 
     /** Returns the addresses that the broker listens on. */
     public List<ListenAddress> listenAddresses() {

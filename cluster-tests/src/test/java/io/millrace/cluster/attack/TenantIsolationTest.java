@@ -47,7 +47,6 @@ import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
-import org.apache.kafka.common.protocol.Errors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -193,7 +192,10 @@ class TenantIsolationTest {
         checksum.update(batch, 21, batch.length - 21);
         ByteBuffer.wrap(batch).putInt(17, (int) checksum.getValue());
 
-        assertThat(produce("eve.header", batch)).isEqualTo(Errors.INVALID_RECORD.code());
+        // Kafka accepts such a key. Decoding must not enlarge it, or a copy of the record would no longer fit.
+assertThat(produce("eve.header", batch)).isZero();
+String decoded = eve.reader("eve.header", 0).fetch(1).join().records().get(0).headers().get(0).key();
+assertThat(Bytes.utf8(decoded).size()).isEqualTo(900_000);
     }
 
     @Test

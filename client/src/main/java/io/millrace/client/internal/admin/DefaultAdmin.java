@@ -1,6 +1,5 @@
 package io.millrace.client.internal.admin;
 
-import io.millrace.client.internal.queue.OffsetResetCaller;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerConfig;
@@ -29,6 +28,7 @@ import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.RetryingCaller.Reply;
+import io.millrace.client.internal.queue.OffsetResetCaller;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;

@@ -130,7 +130,7 @@ public record PortableShareState(Map<String, String> settings, List<Cursor> curs
                 .filter(it -> !state.cursors.containsKey(it.key()))
                 .count();
         // Each topic can have a redrive cursor in addition to those of its partitions.
-        if (state.cursors.size() + addedCursors > 2 * limits.partitionsMax()
+        if (state.cursors.size() + addedCursors > 2L * limits.partitionsMax()
                 || state.messages.size() + newMessages.size() > limits.groupTrackedMax()) {
             return new ShareReply.Rejected(new ApiError.PolicyViolation("the share group would have more than "
                     + limits.partitionsMax() + " partitions or " + limits.groupTrackedMax() + " unfinished messages"));

@@ -116,7 +116,11 @@ final class BrokerConfigs {
                     "transaction.max.timeout.ms", ConfigType.INT, "transactions.max-timeout", now -> now.transactions()
                             .maxTimeout()
                             .toMillis()),
-            new Alias("producer.id.expiration.ms", ConfigType.INT, "partition.producer-expiry", BrokerSettings::producerExpiryMillis),
+            new Alias(
+                    "producer.id.expiration.ms",
+                    ConfigType.INT,
+                    "partition.producer-expiry",
+                    BrokerSettings::producerExpiryMillis),
             new Alias(
                     "leader.replication.throttled.rate",
                     ConfigType.LONG,

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka.records;
 
-import java.util.stream.Collectors;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.metadata.MetadataApi;
 import io.millrace.broker.api.metadata.MetadataApi.CurrentLeader;
@@ -35,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The handler of Metadata and DescribeCluster. */
@@ -249,8 +249,10 @@ final class MetadataHandler {
             }
             response.topics().add(described.entry());
         }
-        Set<Integer> listed = response.brokers().stream().map(MetadataResponseBroker::nodeId).collect(Collectors.toSet());
-if (!listed.containsAll(alive)) { markMissingListeners(response, listed, request.version());
+        Set<Integer> listed =
+                response.brokers().stream().map(MetadataResponseBroker::nodeId).collect(Collectors.toSet());
+        if (!listed.containsAll(alive)) {
+            markMissingListeners(response, listed, request.version());
         }
         return data.includeClusterAuthorizedOperations()
                 ? response.setClusterAuthorizedOperations(clusterOperations(request))
@@ -258,7 +260,8 @@ if (!listed.containsAll(alive)) { markMissingListeners(response, listed, request
     }
 
     /** Reports the brokers that lack the client's listener as offline, and their partitions as leaderless. */
-    private static void markMissingListeners(MetadataResponseData response, Set<Integer> listed, int version) { Errors error = version >= LISTENER_NOT_FOUND_VERSION ? Errors.LISTENER_NOT_FOUND : Errors.LEADER_NOT_AVAILABLE;
+    private static void markMissingListeners(MetadataResponseData response, Set<Integer> listed, int version) {
+        Errors error = version >= LISTENER_NOT_FOUND_VERSION ? Errors.LISTENER_NOT_FOUND : Errors.LEADER_NOT_AVAILABLE;
         Predicate<Integer> omitted = id -> !listed.contains(id);
         response.topics().stream().flatMap(topic -> topic.partitions().stream()).forEach(partition -> {
             partition.setOfflineReplicas(partition.replicaNodes().stream()

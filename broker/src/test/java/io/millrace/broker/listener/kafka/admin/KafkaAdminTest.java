@@ -405,7 +405,9 @@ class KafkaAdminTest {
         assertThat(configs.get("default.replication.factor").value()).isEqualTo("1");
         assertThat(configs(BROKER).get("num.partitions").isDefault()).isTrue();
 
-        assertThat(configs(new ConfigResource(ConfigResource.Type.GROUP, "any")).entries()).isNotEmpty().allMatch(ConfigEntry::isDefault);
+        assertThat(configs(new ConfigResource(ConfigResource.Type.GROUP, "any")).entries())
+                .isNotEmpty()
+                .allMatch(ConfigEntry::isDefault);
     }
 
     @Test

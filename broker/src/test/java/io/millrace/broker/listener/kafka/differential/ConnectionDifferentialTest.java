@@ -27,7 +27,6 @@ class ConnectionDifferentialTest extends DifferentialTest {
         });
     }
 
-
     @Test
     void everyServedApiIsCompared() throws Exception {
         Set<ApiKeys> compared = EnumSet.noneOf(ApiKeys.class);
