@@ -31,8 +31,8 @@ class GracefulShutdownTest {
             List<JsonNode> console = read(cluster.outputOf(1));
             assertThat(console)
                     .allMatch(line -> line.path("broker").asInt() == 1)
-// A slow machine reports its progress.
-.filteredOn(line -> !line.path("message").asText().startsWith("Waiting to join"))
+                    // A slow machine reports its progress.
+                    .filteredOn(line -> !line.path("message").asText().startsWith("Waiting to join"))
                     .noneMatch(line ->
                             Set.of("ERROR", "WARN").contains(line.path("level").asText()))
                     .noneMatch(line -> line.path("message").asText().contains("has left"))

@@ -193,9 +193,16 @@ class TenantIsolationTest {
         ByteBuffer.wrap(batch).putInt(17, (int) checksum.getValue());
 
         // Kafka accepts such a key. Decoding must not enlarge it, or a copy of the record would no longer fit.
-assertThat(produce("eve.header", batch)).isZero();
-String decoded = eve.reader("eve.header", 0).fetch(1).join().records().get(0).headers().get(0).key();
-assertThat(Bytes.utf8(decoded).size()).isEqualTo(900_000);
+        assertThat(produce("eve.header", batch)).isZero();
+        String decoded = eve.reader("eve.header", 0)
+                .fetch(1)
+                .join()
+                .records()
+                .get(0)
+                .headers()
+                .get(0)
+                .key();
+        assertThat(Bytes.utf8(decoded).size()).isEqualTo(900_000);
     }
 
     @Test

@@ -1,7 +1,5 @@
 package io.millrace.cluster.chaos;
 
-import io.millrace.client.producer.ProducerSettings;
-import java.time.Duration;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -9,9 +7,11 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.record.StoredRecord;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -64,7 +64,7 @@ class LostBrokersTest {
                 load.awaitAcknowledged(20);
                 admin.createTopic("alone", 1, VOTERS);
                 ProcessCluster.Result written = produceAlone(cluster, "acknowledged\n", "120s");
-assertThat(written.exitCode()).as(written.err()).isZero();
+                assertThat(written.exitCode()).as(written.err()).isZero();
                 cluster.start(DRAINED);
                 cluster.awaitReady(DRAINED);
                 logPhase("decommission and rejoin");
@@ -248,11 +248,14 @@ assertThat(written.exitCode()).as(written.err()).isZero();
                 .contains("0 records acknowledged", "1 record not acknowledged", "line 1 was not acknowledged: ");
     }
 
-    private static ProcessCluster.Result produceAlone(ProcessCluster cluster, String lines, String timeout) throws Exception {
+    private static ProcessCluster.Result produceAlone(ProcessCluster cluster, String lines, String timeout)
+            throws Exception {
         return cluster.run(
                 "produce",
                 "alone",
-                "--timeout", timeout, "--file",
+                "--timeout",
+                timeout,
+                "--file",
                 cluster.write(lines).toString());
     }
 
