@@ -230,7 +230,7 @@ test('a group shows its lag, and resets offsets only after a preview', async () 
 test('a queue resets its start offsets only after a preview', async () => {
   const group = `idle-${RUN}`;
   const start = () =>
-    grpc('QueueService/DescribeShareGroup', { group }).partitions.find(one => one.partition === 1).startOffset;
+    grpc('QueueService/DescribeShareGroup', { group }).partitions.find(one => one.partition === 1).start_offset;
   grpc('QueueService/ResetShareGroup', { group, partitions: [{ topic: TOPIC }], offset: 23 });
   await follow('Queues');
   await follow(group);

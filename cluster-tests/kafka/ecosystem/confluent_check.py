@@ -1,5 +1,6 @@
 """Administers, produces, runs transactions and consumes with confluent-kafka. Argument: HOST:PORT."""
 import sys
+import time
 import uuid
 
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
@@ -36,7 +37,10 @@ def join(protocol):
 
 
 def receive(consumer, count):
-    return [message.error() or message.value().decode().strip() for message in consumer.consume(count, 120)]
+    messages, deadline = [], time.monotonic() + 120
+    while len(messages) < count and time.monotonic() < deadline:  # A call can return early with fewer messages.
+        messages += consumer.consume(count - len(messages), 1)
+    return [message.error() or message.value().decode().strip() for message in messages]
 
 
 admin = AdminClient(config)
