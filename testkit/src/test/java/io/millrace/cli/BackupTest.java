@@ -329,12 +329,22 @@ class BackupTest {
         var many = new StoredRecord(0, 1, null, null, Collections.nCopies(11_001, new Header("", null)));
         var large = new StoredRecord(1, 1, null, Bytes.wrap(new byte[16_000_000]), List.of());
 
-        try (var eve = target.client(new Credentials.Password("eve", "her password"))) {
+        try (var eve = patientClient(new Credentials.Password("eve", "her password"));
+                var admin = patientClient(target.adminCredentials())) {
             var importer = eve.importer("imported", 0);
             assertThatThrownBy(() -> importer.append(0, List.of(many), 2)).hasMessageContaining("11001 headers");
             assertThatThrownBy(() -> importer.append(0, List.of(large), 2)).hasMessageContaining("too large");
+            admin.importer("imported", 0).append(0, List.of(many, large), 2);
         }
-        to.importer("imported", 0).append(0, List.of(many, large), 2);
+    }
+
+    /** Tests run without the C2 compiler's AES intrinsics, so TLS needs seconds of CPU time for a large record. */
+    private static MillraceClient patientClient(Credentials credentials) {
+        return target.clientBuilder()
+                .credentials(credentials)
+                .attemptTimeout(Duration.ofMinutes(3))
+                .timeout(Duration.ofMinutes(3))
+                .build();
     }
 
     private static String schedule(MillraceClient client) {
