@@ -16,8 +16,6 @@ import io.millrace.protocol.security.SecurityDirectory;
 import io.millrace.protocol.security.TlsStores;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -29,7 +27,6 @@ import java.nio.file.Path;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
@@ -171,7 +168,7 @@ public final class TestBroker implements AutoCloseable {
 
     private static BrokerSettings settings(Optional<Path> file, Path directory, Map<String, String> overrides)
             throws IOException {
-        List<Integer> ports = freePorts(4);
+        List<Integer> ports = FreePorts.find(4);
         Map<String, String> all = new HashMap<>(Map.of(
                 "millrace.data-dir",
                 directory.toString(),
@@ -187,20 +184,6 @@ public final class TestBroker implements AutoCloseable {
                 ports.get(3).toString()));
         all.putAll(overrides);
         return SettingsLoader.load(file, Map.of(), all);
-    }
-
-    public static List<Integer> freePorts(int count) throws IOException {
-        List<ServerSocket> sockets = new ArrayList<>();
-        List<Integer> ports = new ArrayList<>();
-        for (int i = 0; i < count; i++) {
-            ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-            sockets.add(socket);
-            ports.add(socket.getLocalPort());
-        }
-        for (ServerSocket socket : sockets) {
-            socket.close();
-        }
-        return ports;
     }
 
     public ManagedChannel channel() {

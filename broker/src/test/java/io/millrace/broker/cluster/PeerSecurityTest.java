@@ -7,7 +7,6 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.SettingsLoader;
-import io.millrace.broker.listener.net.ConnectionLimits;
 import io.millrace.broker.security.tls.BrokerTls;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.protocol.security.CertifiedKey;
@@ -168,7 +167,7 @@ class PeerSecurityTest {
     private boolean isAcceptedByArtery(SSLSession session, Endpoint address, OptionalInt member) {
         ArteryTls artery = new ArteryTls(
                 new BrokerPeerTls(tls),
-                new ConnectionLimits(settings, 0).clusterHandshakes(),
+                new ClusterPortHandshakes(1, settings.cluster().receiveTimeout(), System::nanoTime),
                 (host, port) -> address.equals(new Endpoint(host, port)) ? member : OptionalInt.empty());
         return artery.verifyClientSession(address.host(), session).isEmpty();
     }

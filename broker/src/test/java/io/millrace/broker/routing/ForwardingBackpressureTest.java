@@ -12,7 +12,7 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Adapter;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.broker.TestBroker;
+import io.millrace.broker.FreePorts;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.transport.PeerConnections;
 import io.millrace.partition.raft.transport.PeerId;
@@ -50,7 +50,7 @@ class ForwardingBackpressureTest {
 
     private static PeerConnections open(int brokerId) {
         try {
-            int port = TestBroker.freePorts(1).get(0);
+            int port = FreePorts.find(1).get(0);
             return PeerConnections.open(new PeerConnections.Settings(
                     new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
                     Optional.empty(),

@@ -16,10 +16,10 @@ class LeaderHintsTest {
     @Test
     void clientsAreNotSentToASilentLeader() {
         PartitionTarget partition = new PartitionTarget("orders", 7, 0);
-        LeaderView view = new LeaderView();
+
         Leader leader = new Leader(
                 3, OptionalInt.of(2), TestInbox.<PartitionCommand>create().getRef());
-        view.leaders().put(partition.key(), leader);
+        LeaderView view = LeaderViews.of(partition.key(), leader);
         Set<Integer> silent = new HashSet<>(Set.of(3));
         LeaderHints hints = new LeaderHints(view, 1, silent::contains, () -> ClusterMetadata.EMPTY);
         assertThat(hints.advertisedLeader(partition.key())).contains(leader);

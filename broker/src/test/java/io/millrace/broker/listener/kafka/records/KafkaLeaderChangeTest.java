@@ -13,6 +13,7 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.partition
 import static io.millrace.broker.listener.kafka.records.RecordRequests.produce;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.FreePorts;
 import io.millrace.broker.TestBroker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
@@ -64,7 +65,7 @@ class KafkaLeaderChangeTest {
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        List<Integer> ports = TestBroker.freePorts(12);
+        List<Integer> ports = FreePorts.find(12);
         for (int i = 0; i < 3; i++) {
             Map<String, String> settings = new HashMap<>(Map.of(
                     "millrace.broker-id", Integer.toString(i + 1),
