@@ -22,7 +22,10 @@
     <module>protocol</module>
     <module>partition</module>
     <module>controller</module>
-    <module>kafka-messages</module>
+    <module>node</module>
+    <module>coordinator</module>
+    <module>api</module>
+    <module>broker/kafka-messages</module>
     <module>broker</module>
     <module>client</module>
     <module>cli</module>
@@ -31,7 +34,7 @@
     <module>samples</module>
     <module>cluster-tests</module>
     <module>benchmarks</module>
-    <module>distribution</module>
+    <module>deploy/distribution</module>
   </modules>
 
   <properties>
@@ -169,6 +172,21 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-controller</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-node</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-coordinator</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-api</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -9,7 +9,7 @@
 #
 # If you publish another port, as in -p 19092:9092, add -e MILLRACE_CLIENT_ADVERTISED_PORT=19092.
 FROM eclipse-temurin:17-jre AS unpack
-ADD distribution/target/millrace-*.tar.gz /unpacked/
+ADD deploy/distribution/target/millrace-*.tar.gz /unpacked/
 RUN mv /unpacked/millrace-* /opt/millrace
 
 FROM eclipse-temurin:17-jre

@@ -1,15 +1,15 @@
 package io.millrace.broker;
 
 import io.micrometer.core.instrument.Counter;
-import io.millrace.broker.api.request.ErrorDescriptions;
-import io.millrace.broker.coordinator.runtime.CoordinatorObserver;
-import io.millrace.broker.coordinator.runtime.CoordinatorSettings.Unreadable;
-import io.millrace.broker.coordinator.runtime.Effect;
-import io.millrace.broker.coordinator.runtime.StalledRecord;
-import io.millrace.broker.error.ApiException;
-import io.millrace.broker.observability.health.Finding;
-import io.millrace.broker.observability.health.Problem;
-import io.millrace.broker.observability.metrics.BrokerMetrics;
+import io.millrace.api.health.Finding;
+import io.millrace.api.health.Problem;
+import io.millrace.api.metrics.BrokerMetrics;
+import io.millrace.api.request.ErrorDescriptions;
+import io.millrace.coordinator.runtime.CoordinatorObserver;
+import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.StalledRecord;
+import io.millrace.node.error.ApiException;
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.time.Duration;
 import java.util.ArrayList;

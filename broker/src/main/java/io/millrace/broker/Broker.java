@@ -4,26 +4,26 @@ import akka.actor.BootstrapSetup;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
-import io.millrace.broker.cluster.ArteryTls;
-import io.millrace.broker.cluster.BootstrapService;
-import io.millrace.broker.cluster.ClusterRemoval;
-import io.millrace.broker.cluster.membership.AkkaMembers;
-import io.millrace.broker.cluster.membership.RejoinPolicy;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.ExposureCheck;
+import io.millrace.api.health.FileDescriptors;
+import io.millrace.api.health.MemoryLimit;
+import io.millrace.api.health.Readiness;
+import io.millrace.api.metrics.BrokerMetrics;
 import io.millrace.broker.listener.http.ManagementBackend;
-import io.millrace.broker.observability.health.FileDescriptors;
-import io.millrace.broker.observability.health.MemoryLimit;
-import io.millrace.broker.observability.health.Readiness;
-import io.millrace.broker.observability.logging.AuditOutput;
-import io.millrace.broker.observability.metrics.BrokerMetrics;
-import io.millrace.broker.security.audit.AuditLog;
-import io.millrace.broker.security.tls.BrokerTls;
-import io.millrace.broker.storage.DataDirectory;
-import io.millrace.broker.storage.NativeLibraries;
-import io.millrace.broker.storage.StartupException;
+import io.millrace.broker.logging.AuditOutput;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.cluster.ArteryTls;
+import io.millrace.node.cluster.BootstrapService;
+import io.millrace.node.cluster.ClusterRemoval;
+import io.millrace.node.cluster.membership.AkkaMembers;
+import io.millrace.node.cluster.membership.RejoinPolicy;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.ExposureCheck;
+import io.millrace.node.security.audit.AuditLog;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.storage.DataDirectory;
+import io.millrace.node.storage.NativeLibraries;
+import io.millrace.node.storage.StartupException;
 import io.millrace.partition.raft.journal.JournalFsyncListener;
 import io.millrace.partition.raft.transport.PeerId;
 import io.millrace.partition.raft.transport.PeerMessaging;
@@ -105,7 +105,7 @@ public final class Broker implements AutoCloseable {
      * Starts a broker. The broker is not ready yet when this method returns; see {@link #whenReady()}.
      *
      * @throws StartupException if the data directory, a port or the TLS files are unavailable
-     * @throws io.millrace.broker.config.InvalidSettingsException if the settings conflict with the data directory, or
+     * @throws io.millrace.node.config.InvalidSettingsException if the settings conflict with the data directory, or
      *     would expose a broker without security
      */
     public static Broker start(BrokerSettings settings) {

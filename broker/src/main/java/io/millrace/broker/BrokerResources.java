@@ -1,19 +1,19 @@
 package io.millrace.broker;
 
-import io.millrace.broker.cluster.BootstrapService;
-import io.millrace.broker.cluster.membership.RejoinPolicy;
-import io.millrace.broker.config.BrokerSettings;
+import io.millrace.api.health.Readiness;
+import io.millrace.api.metrics.BrokerMetrics;
 import io.millrace.broker.listener.http.ManagementBackend;
-import io.millrace.broker.observability.health.Readiness;
-import io.millrace.broker.observability.metrics.BrokerMetrics;
-import io.millrace.broker.security.Authorizer;
-import io.millrace.broker.security.audit.AuditLog;
-import io.millrace.broker.security.authorization.AclAuthorizer;
-import io.millrace.broker.security.tls.BrokerTls;
-import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.cluster.BootstrapService;
+import io.millrace.node.cluster.membership.RejoinPolicy;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.security.Authorizer;
+import io.millrace.node.security.audit.AuditLog;
+import io.millrace.node.security.authorization.AclAuthorizer;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.storage.DataDirectory;
 import java.util.Optional;
 import java.util.function.Supplier;
 

@@ -1,15 +1,15 @@
 package io.millrace.broker;
 
-import io.millrace.broker.cluster.membership.RejoinPolicy;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.ExposureCheck;
-import io.millrace.broker.config.InvalidSettingsException;
-import io.millrace.broker.config.SettingsLoader;
-import io.millrace.broker.observability.logging.Logging;
-import io.millrace.broker.security.tls.BrokerTls;
-import io.millrace.broker.storage.DataDirectory;
-import io.millrace.broker.storage.FreeSpaceWaiter;
-import io.millrace.broker.storage.StartupException;
+import io.millrace.broker.logging.Logging;
+import io.millrace.node.cluster.membership.RejoinPolicy;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.ExposureCheck;
+import io.millrace.node.config.InvalidSettingsException;
+import io.millrace.node.config.SettingsLoader;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.storage.DataDirectory;
+import io.millrace.node.storage.FreeSpaceWaiter;
+import io.millrace.node.storage.StartupException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;

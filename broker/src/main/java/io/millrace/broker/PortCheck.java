@@ -1,8 +1,8 @@
 package io.millrace.broker;
 
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.HostPort;
-import io.millrace.broker.storage.StartupException;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.HostPort;
+import io.millrace.node.storage.StartupException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

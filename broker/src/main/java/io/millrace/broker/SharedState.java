@@ -1,12 +1,12 @@
 package io.millrace.broker;
 
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.observability.health.ClusterClock;
-import io.millrace.broker.routing.LeaderView;
-import io.millrace.broker.storage.DiskReport;
+import io.millrace.api.health.ClusterClock;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.routing.LeaderView;
+import io.millrace.node.storage.DiskReport;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.replica.compaction.CompactionScheduler;

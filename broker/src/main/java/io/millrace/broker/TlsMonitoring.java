@@ -1,12 +1,12 @@
 package io.millrace.broker;
 
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.SecuritySettings;
-import io.millrace.broker.observability.health.Finding;
-import io.millrace.broker.observability.health.Problem;
-import io.millrace.broker.observability.metrics.TlsMeters;
-import io.millrace.broker.security.tls.BrokerTls;
-import io.millrace.broker.security.tls.BrokerTls.CertificateFile;
+import io.millrace.api.health.Finding;
+import io.millrace.api.health.Problem;
+import io.millrace.api.metrics.TlsMeters;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.SecuritySettings;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.security.tls.BrokerTls.CertificateFile;
 import io.millrace.protocol.security.CertificateId;
 import java.security.cert.X509Certificate;
 import java.time.Instant;

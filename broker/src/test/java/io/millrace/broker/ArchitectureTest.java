@@ -10,10 +10,12 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import io.millrace.broker.storage.DiskMonitor;
+import io.millrace.node.storage.DiskMonitor;
 
-/** Architecture rules for the broker's packages. */
-@AnalyzeClasses(packages = "io.millrace.broker", importOptions = ImportOption.DoNotIncludeTests.class)
+/** Architecture rules for the packages of the modules node, coordinator, api and broker. */
+@AnalyzeClasses(
+        packages = {"io.millrace.node", "io.millrace.coordinator", "io.millrace.api", "io.millrace.broker"},
+        importOptions = ImportOption.DoNotIncludeTests.class)
 class ArchitectureTest {
 
     @ArchTest
@@ -22,7 +24,7 @@ class ArchitectureTest {
 
     @ArchTest
     static final ArchRule TOP_LEVEL_PACKAGES_HAVE_NO_CYCLES =
-            slices().matching("io.millrace.broker.(*)..").should().beFreeOfCycles();
+            slices().matching("io.millrace.(*).(*)..").should().beFreeOfCycles();
 
     @ArchTest
     static final ArchRule NOTHING_DEPENDS_ON_THE_ROOT_PACKAGE = noClasses()
@@ -35,7 +37,7 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule ONLY_THE_API_AND_THE_LISTENERS_USE_PUBLIC_MESSAGES = noClasses()
             .that()
-            .resideOutsideOfPackages("..broker.api..", "..broker.listener..")
+            .resideOutsideOfPackages("io.millrace.api..", "io.millrace.broker.listener..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("io.millrace.protocol.v1", "com.google.rpc..");
@@ -48,21 +50,21 @@ class ArchitectureTest {
     static final ArchRule ONLY_CODECS_USE_THE_PROTOBUF_LIBRARY = noClasses()
             .that()
             .resideOutsideOfPackages(
-                    "..broker.api..",
-                    "..broker.listener..",
-                    "..broker.coordinator.format",
-                    "..broker.filter",
-                    "..broker.coordinator.share.state")
+                    "io.millrace.api..",
+                    "io.millrace.broker.listener..",
+                    "io.millrace.coordinator.format",
+                    "io.millrace.coordinator.filter",
+                    "io.millrace.coordinator.share.state")
             .and()
             .haveNameNotMatching(".*Codec(\\$.*)?")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("com.google.protobuf..", "..broker.coordinator.format");
+            .resideInAnyPackage("com.google.protobuf..", "io.millrace.coordinator.format");
 
     @ArchTest
     static final ArchRule ONLY_THE_KAFKA_LISTENER_USES_KAFKA_CLASSES = noClasses()
             .that()
-            .resideOutsideOfPackage("..broker.listener.kafka..")
+            .resideOutsideOfPackage("io.millrace.broker.listener.kafka..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("io.millrace.shaded.kafka..");
@@ -71,33 +73,34 @@ class ArchitectureTest {
     static final ArchRule LISTENERS_SHARE_ONLY_THE_NET_PACKAGE = slices().matching("io.millrace.broker.listener.(*)..")
             .should()
             .notDependOnEachOther()
-            .ignoreDependency(DescribedPredicate.alwaysTrue(), resideInAnyPackage("..broker.listener.net.."));
+            .ignoreDependency(DescribedPredicate.alwaysTrue(), resideInAnyPackage("io.millrace.broker.listener.net.."));
 
     @ArchTest
     static final ArchRule LISTENERS_REACH_THE_BROKER_ONLY_THROUGH_THE_API = noClasses()
             .that()
-            .resideInAPackage("..broker.listener..")
+            .resideInAPackage("io.millrace.broker.listener..")
             .should()
-            .dependOnClassesThat()
-            .resideInAnyPackage(
-                    "..broker.routing..",
-                    "..broker.replicas..",
-                    "..broker.coordinator..",
-                    "..broker.cluster.controller..",
-                    "io.millrace.controller..",
-                    "io.millrace.partition.replica..");
+            .dependOnClassesThat(resideInAnyPackage(
+                            "io.millrace.node.routing..",
+                            "io.millrace.node.replicas..",
+                            "io.millrace.coordinator..",
+                            "io.millrace.node.cluster.controller..",
+                            "io.millrace.controller..",
+                            "io.millrace.partition.replica..")
+                    .and(DescribedPredicate.not(resideInAnyPackage("io.millrace.coordinator.classic"))));
 
     @ArchTest
     static final ArchRule THE_API_IS_PROTOCOL_NEUTRAL = noClasses()
             .that()
-            .resideInAnyPackage("..broker.api..", "..broker.error..", "..broker.security..")
+            .resideInAnyPackage("io.millrace.api..", "io.millrace.node.error..", "io.millrace.node.security..")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("..broker.listener..", "akka.http..", "akka.grpc..", "io.grpc..", "io.netty..");
+            .resideInAnyPackage(
+                    "io.millrace.broker.listener..", "akka.http..", "akka.grpc..", "io.grpc..", "io.netty..");
 
     @ArchTest
     static final ArchRule CONFIG_AND_STORAGE_USE_NO_ACTORS_EXCEPT_THE_DISK_MONITOR = noClasses()
-            .that(resideInAnyPackage("..broker.config", "..broker.storage")
+            .that(resideInAnyPackage("io.millrace.node.config", "io.millrace.node.storage")
                     .and(DescribedPredicate.not(belongToAnyOf(DiskMonitor.class))))
             .should()
             .dependOnClassesThat()

@@ -2,14 +2,14 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.coordinator.runtime.CoordinatorSettings;
-import io.millrace.broker.coordinator.runtime.Effect;
-import io.millrace.broker.coordinator.runtime.StalledRecord;
-import io.millrace.broker.observability.health.Finding;
-import io.millrace.broker.observability.health.HealthReport;
-import io.millrace.broker.observability.health.HealthStatistics;
-import io.millrace.broker.observability.health.Problem;
-import io.millrace.broker.observability.metrics.BrokerMetrics;
+import io.millrace.api.health.Finding;
+import io.millrace.api.health.HealthReport;
+import io.millrace.api.health.HealthStatistics;
+import io.millrace.api.health.Problem;
+import io.millrace.api.metrics.BrokerMetrics;
+import io.millrace.coordinator.runtime.CoordinatorSettings;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.StalledRecord;
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.time.Duration;
 import java.time.Instant;

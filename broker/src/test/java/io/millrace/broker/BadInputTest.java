@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import io.millrace.broker.storage.StartupException;
+import io.millrace.node.storage.StartupException;
 import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;

@@ -2,9 +2,9 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.security.tls.BrokerTls;
-import io.millrace.broker.security.tls.TlsFixture;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.security.tls.TlsFixture;
 import io.millrace.protocol.security.CertificateId;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.v1.RevokeCertificateRequest;

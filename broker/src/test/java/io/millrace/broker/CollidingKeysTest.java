@@ -27,8 +27,8 @@ class CollidingKeysTest {
             .withImportOption(new ImportOption.DoNotIncludeTests())
             .importPackages(
                     "io.millrace.broker.listener.kafka",
-                    "io.millrace.broker.api.group",
-                    "io.millrace.broker.coordinator.group.assign",
+                    "io.millrace.api.group",
+                    "io.millrace.coordinator.group.assign",
                     "io.millrace.controller.api");
 
     private int keyOperations;

@@ -2,7 +2,7 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.capacity.Capacity;
+import io.millrace.node.capacity.Capacity;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.KeyPartitioner;
 import java.nio.file.Path;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.millrace.broker.observability.metrics.PrometheusText;
-import io.millrace.broker.observability.metrics.PrometheusText.Family;
+import io.millrace.api.metrics.PrometheusText;
+import io.millrace.api.metrics.PrometheusText.Family;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;

@@ -3,7 +3,7 @@ package io.millrace.broker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.broker.coordinator.transfer.model.WriteId;
+import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatchBuilder;

@@ -66,7 +66,13 @@ class SerialNamesTest {
         List<String> manifests = new ArrayList<>();
         for (JavaClass type : new ClassFileImporter()
                 .withImportOption(new ImportOption.DoNotIncludeTests())
-                .importPackages("io.millrace.partition", "io.millrace.controller", "io.millrace.broker")) {
+                .importPackages(
+                        "io.millrace.partition",
+                        "io.millrace.controller",
+                        "io.millrace.node",
+                        "io.millrace.coordinator",
+                        "io.millrace.api",
+                        "io.millrace.broker")) {
             // The controller's internal messages never leave their broker.
             if (type.isAssignableTo(JacksonSerializable.class)
                     && !type.isInterface()

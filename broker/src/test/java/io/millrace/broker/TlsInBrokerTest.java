@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import io.millrace.broker.observability.health.Finding;
-import io.millrace.broker.observability.health.Problem;
-import io.millrace.broker.security.tls.BrokerTls;
-import io.millrace.broker.security.tls.TlsFixture;
+import io.millrace.api.health.Finding;
+import io.millrace.api.health.Problem;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.security.tls.TlsFixture;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;

@@ -1,11 +1,11 @@
 package io.millrace.testkit;
 
 import io.millrace.broker.Broker;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.SettingsLoader;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
 import io.millrace.client.common.TlsSettings;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.SettingsLoader;
 import io.millrace.protocol.security.CertificateAuthority;
 import io.millrace.protocol.security.CertifiedKey;
 import io.millrace.protocol.security.SecurityDirectory;
@@ -117,7 +117,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      *     directories cannot be overridden
      * @return the running cluster, which the caller must close
      * @throws IllegalArgumentException if the number of brokers is not 1, 3 or 5, or a reserved setting is overridden
-     * @throws io.millrace.broker.config.InvalidSettingsException if a setting is invalid
+     * @throws io.millrace.node.config.InvalidSettingsException if a setting is invalid
      * @throws IllegalStateException if a broker fails to start or is not ready within 2 minutes
      */
     public static EmbeddedCluster start(int brokers, Map<String, String> overrides) {

@@ -3,7 +3,7 @@ package io.millrace.docs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.millrace.broker.config.LiveSettings;
+import io.millrace.node.config.LiveSettings;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 /** Generates {@code configuration.md} from the comments in the broker's {@code reference.conf}. */
 class ConfigurationReferenceTest {
-    private static final String SOURCE = "broker/src/main/resources/reference.conf";
+    private static final String SOURCE = "node/src/main/resources/reference.conf";
     private static final String GENERAL = "General";
     private static final String NOTES =
             """

@@ -2,13 +2,13 @@ package io.millrace.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.coordinator.group.assign.AssignmentSpec;
-import io.millrace.broker.coordinator.group.assign.Assignor;
-import io.millrace.broker.routing.PartitionKey;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
+import io.millrace.coordinator.group.assign.AssignmentSpec;
+import io.millrace.coordinator.group.assign.Assignor;
+import io.millrace.node.routing.PartitionKey;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;

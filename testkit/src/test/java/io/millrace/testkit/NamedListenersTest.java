@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.broker.Broker;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.SettingsLoader;
 import io.millrace.cli.MillraceCli;
 import io.millrace.cli.support.Console;
 import io.millrace.client.MillraceClient;
@@ -17,6 +15,8 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.TlsSettings;
 import io.millrace.client.common.Transport;
 import io.millrace.client.serialization.Serdes;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.SettingsLoader;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Pem;

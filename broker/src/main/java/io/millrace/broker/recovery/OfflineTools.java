@@ -1,6 +1,6 @@
 package io.millrace.broker.recovery;
 
-import io.millrace.broker.storage.StartupException;
+import io.millrace.node.storage.StartupException;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.AccessDeniedException;

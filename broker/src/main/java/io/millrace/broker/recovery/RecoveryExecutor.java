@@ -1,10 +1,10 @@
 package io.millrace.broker.recovery;
 
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
-import io.millrace.broker.storage.ClusterRecord;
-import io.millrace.broker.storage.DataDirectory;
-import io.millrace.broker.storage.KnownMembers;
 import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.node.storage.ClusterRecord;
+import io.millrace.node.storage.DataDirectory;
+import io.millrace.node.storage.KnownMembers;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;

@@ -1,7 +1,7 @@
 package io.millrace.broker.recovery;
 
-import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.util.List;
 import java.util.Map;

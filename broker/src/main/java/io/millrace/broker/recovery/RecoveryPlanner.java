@@ -2,12 +2,12 @@ package io.millrace.broker.recovery;
 
 import io.millrace.broker.recovery.RecoveryPlan.Action;
 import io.millrace.broker.recovery.RecoveryPlan.PartitionPlan;
-import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataStateMachine;
+import io.millrace.node.storage.ClusterIdentity;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;

@@ -1,9 +1,9 @@
 package io.millrace.broker.recovery;
 
-import io.millrace.broker.storage.ClusterIdentity;
-import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataStateMachine;
+import io.millrace.node.storage.ClusterIdentity;
+import io.millrace.node.storage.DataDirectory;
 import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import java.io.IOException;

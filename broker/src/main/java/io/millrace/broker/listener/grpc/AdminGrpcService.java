@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.admin.AdminApi;
-import io.millrace.broker.api.admin.ClusterAdminApi;
-import io.millrace.broker.api.admin.StalledWriteApi;
+import io.millrace.api.admin.AdminApi;
+import io.millrace.api.admin.ClusterAdminApi;
+import io.millrace.api.admin.StalledWriteApi;
 import io.millrace.protocol.v1.AdminServicePowerApi;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;

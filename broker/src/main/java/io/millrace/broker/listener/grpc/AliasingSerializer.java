@@ -4,7 +4,7 @@ import akka.grpc.ProtobufSerializer;
 import akka.util.ByteString;
 import com.google.protobuf.Internal;
 import com.google.protobuf.Message;
-import io.millrace.broker.api.request.RequestParser;
+import io.millrace.api.request.RequestParser;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.ClusterService;

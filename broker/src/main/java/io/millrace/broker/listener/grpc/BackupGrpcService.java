@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.Apis;
+import io.millrace.api.Apis;
 import io.millrace.protocol.v1.BackupServicePowerApi;
 import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;

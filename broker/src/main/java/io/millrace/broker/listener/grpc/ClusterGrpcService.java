@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.admin.ClusterApi;
+import io.millrace.api.admin.ClusterApi;
 import io.millrace.protocol.v1.ClusterServicePowerApi;
 import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.protocol.v1.GetHealthResponse;

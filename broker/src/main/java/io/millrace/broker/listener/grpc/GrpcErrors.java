@@ -10,10 +10,10 @@ import com.google.protobuf.Any;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status;
-import io.millrace.broker.api.request.ErrorDescriptions;
-import io.millrace.broker.api.request.ExceptionMapper;
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
+import io.millrace.api.request.ErrorDescriptions;
+import io.millrace.api.request.ExceptionMapper;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 

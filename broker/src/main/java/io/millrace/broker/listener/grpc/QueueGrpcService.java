@@ -3,7 +3,7 @@ package io.millrace.broker.listener.grpc;
 import akka.NotUsed;
 import akka.grpc.javadsl.Metadata;
 import akka.stream.javadsl.Source;
-import io.millrace.broker.api.share.QueueApis;
+import io.millrace.api.share.QueueApis;
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterShareGroupResponse;
 import io.millrace.protocol.v1.DeadLetter;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.route.RouteApi;
+import io.millrace.api.route.RouteApi;
 import io.millrace.protocol.v1.CreateRouteRequest;
 import io.millrace.protocol.v1.ListRoutesRequest;
 import io.millrace.protocol.v1.ListRoutesResponse;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.scheduler.SchedulerApi;
+import io.millrace.api.scheduler.SchedulerApi;
 import io.millrace.protocol.v1.CancelScheduledMessageRequest;
 import io.millrace.protocol.v1.CommitMessageRequest;
 import io.millrace.protocol.v1.DescribeScheduledMessageRequest;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.security.SecurityApi;
+import io.millrace.api.security.SecurityApi;
 import io.millrace.protocol.v1.AlterQuotaRequest;
 import io.millrace.protocol.v1.AlterQuotaResponse;
 import io.millrace.protocol.v1.AlterUserRequest;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.trace.TraceApi;
+import io.millrace.api.trace.TraceApi;
 import io.millrace.protocol.v1.ListShareMessagesRequest;
 import io.millrace.protocol.v1.ListShareMessagesResponse;
 import io.millrace.protocol.v1.MessageTrace;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.transaction.TransactionApi;
+import io.millrace.api.transaction.TransactionApi;
 import io.millrace.protocol.v1.BeginTransactionRequest;
 import io.millrace.protocol.v1.BeginTransactionResponse;
 import io.millrace.protocol.v1.DescribeTransactionRequest;

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.broker.api.admin.ClusterAdminApi;
-import io.millrace.broker.api.inspection.InspectionApi;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.admin.ClusterAdminApi;
+import io.millrace.api.inspection.InspectionApi;
+import io.millrace.node.error.ApiError;
 import java.util.List;
 
 /** The read-only endpoints about the cluster. */

@@ -3,7 +3,7 @@ package io.millrace.broker.listener.http;
 import akka.http.javadsl.model.HttpMethod;
 import akka.http.javadsl.model.HttpMethods;
 import akka.http.javadsl.model.HttpResponse;
-import io.millrace.broker.api.request.RequestContext;
+import io.millrace.api.request.RequestContext;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

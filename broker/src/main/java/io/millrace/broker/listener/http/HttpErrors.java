@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.http;
 
 import com.google.rpc.Code;
-import io.millrace.broker.api.request.ErrorDescriptions;
-import io.millrace.broker.api.request.ExceptionMapper;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.request.ErrorDescriptions;
+import io.millrace.api.request.ExceptionMapper;
+import io.millrace.node.error.ApiError;
 import java.util.Map;
 
 /**

@@ -11,7 +11,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
-import io.millrace.broker.error.ApiError;
+import io.millrace.node.error.ApiError;
 
 /** JSON requests and responses. Responses are indented, because operators read them with curl. */
 final class Json {
@@ -54,7 +54,7 @@ final class Json {
     /**
      * Parses a request body.
      *
-     * @throws io.millrace.broker.error.ApiException if it is not valid JSON for this type
+     * @throws io.millrace.node.error.ApiException if it is not valid JSON for this type
      */
     static <T> T read(String body, Class<T> type) {
         try {

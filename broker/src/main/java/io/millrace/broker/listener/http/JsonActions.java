@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.http;
 
 import com.google.protobuf.Message;
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.admin.AdminApi;
-import io.millrace.broker.api.admin.ClusterAdminApi;
-import io.millrace.broker.api.group.GroupApi;
-import io.millrace.broker.api.request.AccessControl;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.security.SecurityApi;
+import io.millrace.api.Apis;
+import io.millrace.api.admin.AdminApi;
+import io.millrace.api.admin.ClusterAdminApi;
+import io.millrace.api.group.GroupApi;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.security.SecurityApi;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
@@ -192,11 +192,11 @@ final class JsonActions {
     }
 
     /**
-     * Performs an action. The stage may fail with an {@link io.millrace.broker.error.ApiException}.
+     * Performs an action. The stage may fail with an {@link io.millrace.node.error.ApiException}.
      *
      * @param json the request
      * @return the fields of the response
-     * @throws io.millrace.broker.error.ApiException if the request is invalid
+     * @throws io.millrace.node.error.ApiException if the request is invalid
      */
     CompletionStage<Map<String, Object>> perform(String name, String json, RequestContext caller) {
         Action action = actions.get(name);

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.http;
 
 import akka.actor.setup.Setup;
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.observability.health.Readiness;
+import io.millrace.api.Apis;
+import io.millrace.api.health.Readiness;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.broker.api.share.QueueApis;
-import io.millrace.broker.api.trace.TraceApi;
+import io.millrace.api.share.QueueApis;
+import io.millrace.api.trace.TraceApi;
 import io.millrace.protocol.v1.DescribeShareGroupRequest;
 import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.ListShareMessagesRequest;

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.broker.api.route.RouteApi;
+import io.millrace.api.route.RouteApi;
 import io.millrace.protocol.v1.RouteRequest;
 import java.util.List;
 

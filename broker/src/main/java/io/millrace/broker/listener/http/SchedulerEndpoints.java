@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.broker.api.scheduler.SchedulerApi;
+import io.millrace.api.scheduler.SchedulerApi;
 import io.millrace.protocol.v1.ListScheduledMessagesRequest;
 import java.util.List;
 

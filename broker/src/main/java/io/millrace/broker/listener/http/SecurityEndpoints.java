@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.http;
 
 import com.google.protobuf.Message;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.security.SecurityApi;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.security.SecurityApi;
 import io.millrace.protocol.v1.GetIdentityRequest;
 import io.millrace.protocol.v1.ListAclsRequest;
 import io.millrace.protocol.v1.ListQuotasRequest;

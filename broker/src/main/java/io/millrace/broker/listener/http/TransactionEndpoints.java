@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.broker.api.transaction.TransactionApi;
+import io.millrace.api.transaction.TransactionApi;
 import io.millrace.protocol.v1.DescribeTransactionRequest;
 import io.millrace.protocol.v1.ListTransactionsRequest;
 import java.util.List;

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.api.request.RequestContext;
+import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.sasl.KafkaAuthenticator;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.FrameWriter;
-import io.millrace.broker.security.Session;
+import io.millrace.node.security.Session;
 import io.millrace.partition.net.BoundedFrameDecoder;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.FrameRejectedException;

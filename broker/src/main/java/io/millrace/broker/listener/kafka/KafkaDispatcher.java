@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.metrics.KafkaApiMeters;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
@@ -10,7 +10,7 @@ import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.FrameWriter;
 import io.millrace.broker.listener.net.ResponseFrame;
-import io.millrace.broker.observability.metrics.KafkaApiMeters;
+import io.millrace.node.error.ApiError;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.config.LiveSettings;
+import io.millrace.api.Apis;
+import io.millrace.api.metrics.ClientPortMeters;
 import io.millrace.broker.listener.kafka.admin.AdminHandlers;
 import io.millrace.broker.listener.kafka.group.ConsumerGroupHandlers;
 import io.millrace.broker.listener.kafka.group.GroupHandlers;
@@ -14,7 +14,7 @@ import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.broker.listener.net.FrameQueue;
 import io.millrace.broker.listener.net.OpenConnections;
-import io.millrace.broker.observability.metrics.ClientPortMeters;
+import io.millrace.node.config.LiveSettings;
 import io.millrace.protocol.record.RecordLimits;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.netty.buffer.ByteBuf;

@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.broker.api.request.ConnectionId;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.capacity.Owner;
-import io.millrace.broker.config.BrokerSettings.PortLimits;
-import io.millrace.broker.config.NamedListener;
-import io.millrace.broker.security.Session;
-import io.millrace.broker.security.authentication.Authenticator;
-import io.millrace.broker.security.quota.ConnectionQuota;
+import io.millrace.api.request.ConnectionId;
+import io.millrace.api.request.RequestContext;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.config.BrokerSettings.PortLimits;
+import io.millrace.node.config.NamedListener;
+import io.millrace.node.security.Session;
+import io.millrace.node.security.authentication.Authenticator;
+import io.millrace.node.security.quota.ConnectionQuota;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.ListenerSecurity;
@@ -151,7 +151,7 @@ public final class ClientConnection {
     /**
      * Counts this connection against the quota of a principal that has authenticated on it, until it closes.
      *
-     * @throws io.millrace.broker.error.ApiException QUOTA_EXCEEDED or OVERLOADED if the principal may have no more
+     * @throws io.millrace.node.error.ApiException QUOTA_EXCEEDED or OVERLOADED if the principal may have no more
      */
     public void countFor(Principal principal) {
         ConnectionQuota quota = registry.quota();

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.broker.capacity.Capacity;
-import io.millrace.broker.capacity.CapacityRegistry;
-import io.millrace.broker.capacity.CapacityUsage;
-import io.millrace.broker.capacity.Owner;
-import io.millrace.broker.config.BrokerSettings.PortLimits;
-import io.millrace.broker.config.NamedListener;
-import io.millrace.broker.security.quota.ConnectionQuota;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.capacity.CapacityUsage;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.config.BrokerSettings.PortLimits;
+import io.millrace.node.config.NamedListener;
+import io.millrace.node.security.quota.ConnectionQuota;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import io.millrace.protocol.security.Principal;

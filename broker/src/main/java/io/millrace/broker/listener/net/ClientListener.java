@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.HostPort;
-import io.millrace.broker.config.NamedListener;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.HostPort;
+import io.millrace.node.config.NamedListener;
 import io.millrace.partition.net.EventLoops;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;

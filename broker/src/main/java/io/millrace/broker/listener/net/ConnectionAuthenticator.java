@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.broker.error.ApiException;
-import io.millrace.broker.security.Session;
-import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.security.Session;
+import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.partition.net.EventLoops;
 import io.netty.util.concurrent.EventExecutor;
 import java.util.LinkedHashMap;

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.net;
 
 import akka.actor.setup.Setup;
-import io.millrace.broker.cluster.ClusterPortHandshakes;
-import io.millrace.broker.config.BrokerSettings;
+import io.millrace.node.cluster.ClusterPortHandshakes;
+import io.millrace.node.config.BrokerSettings;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
 import java.util.List;

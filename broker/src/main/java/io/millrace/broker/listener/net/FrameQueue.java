@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.net;
 
-import io.millrace.broker.capacity.WorkBacklog;
+import io.millrace.node.capacity.WorkBacklog;
 import io.millrace.partition.dispatch.Tenant;
 import java.nio.ByteBuffer;
 import java.util.Queue;

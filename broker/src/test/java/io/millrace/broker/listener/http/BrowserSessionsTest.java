@@ -9,9 +9,9 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import com.fasterxml.jackson.databind.JsonNode;
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
-import io.millrace.broker.security.Session;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import org.junit.jupiter.api.Test;
 

@@ -3,11 +3,11 @@ package io.millrace.broker.listener.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpEntity;
+import io.millrace.api.inspection.Views;
 import io.millrace.broker.OpenApi;
-import io.millrace.broker.api.inspection.Views;
-import io.millrace.broker.routing.ActiveReassignment;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.node.routing.ActiveReassignment;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;

@@ -1,18 +1,18 @@
 package io.millrace.broker.listener.kafka;
 
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
-import io.millrace.broker.api.memory.ResponseMemoryPool;
-import io.millrace.broker.api.request.ExceptionMapper;
-import io.millrace.broker.capacity.WorkBacklog;
-import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.api.metrics.KafkaApiMeters;
+import io.millrace.api.request.ExceptionMapper;
 import io.millrace.broker.listener.kafka.request.ConnectionResources;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.broker.listener.net.FrameQueue;
-import io.millrace.broker.observability.metrics.KafkaApiMeters;
-import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.node.capacity.WorkBacklog;
+import io.millrace.node.config.BrokerSettings.PortLimits;
+import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import io.millrace.shaded.kafka.common.protocol.ApiMessage;
 import java.net.InetAddress;

@@ -9,12 +9,12 @@ import static io.millrace.broker.listener.kafka.KafkaTestClient.encode;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.broker.TestBroker;
-import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.EmbeddedClient;
-import io.millrace.broker.security.Session;
-import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.security.Session;
+import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.partition.dispatch.Tenant;
 import io.millrace.shaded.kafka.common.errors.RetriableException;
 import io.millrace.shaded.kafka.common.message.ApiVersionsRequestData;

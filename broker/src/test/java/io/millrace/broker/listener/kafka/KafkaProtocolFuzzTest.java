@@ -3,11 +3,11 @@ package io.millrace.broker.listener.kafka;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.millrace.broker.error.ApiError;
 import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.EmbeddedClient;
-import io.millrace.broker.security.Session;
-import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.security.Session;
+import io.millrace.node.security.authentication.Authenticator;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;

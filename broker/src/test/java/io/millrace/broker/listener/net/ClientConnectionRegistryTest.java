@@ -3,8 +3,8 @@ package io.millrace.broker.listener.net;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.capacity.Owner;
-import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.config.BrokerSettings.PortLimits;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelPipeline;

@@ -2,9 +2,9 @@ package io.millrace.broker.listener.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.config.BrokerSettings.PortLimits;
-import io.millrace.broker.security.tls.BrokerTls;
-import io.millrace.broker.security.tls.TlsFixture;
+import io.millrace.node.config.BrokerSettings.PortLimits;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.security.tls.TlsFixture;
 import io.millrace.protocol.security.CertifiedKey;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;

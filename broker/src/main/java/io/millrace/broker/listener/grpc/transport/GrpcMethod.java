@@ -3,7 +3,7 @@ package io.millrace.broker.listener.grpc.transport;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.google.protobuf.Descriptors.MethodDescriptor;
-import io.millrace.broker.api.request.RequestContext;
+import io.millrace.api.request.RequestContext;
 import io.millrace.partition.net.ReceiveMemoryPool;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.grpc.transport;
 
-import io.millrace.broker.error.ApiError;
+import io.millrace.node.error.ApiError;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +39,7 @@ final class MessageDeframer {
      * Consumes input up to the end of the next message.
      *
      * @return the message, or null if all input was consumed without completing one
-     * @throws io.millrace.broker.error.ApiException if the message is too large or its flag is invalid
+     * @throws io.millrace.node.error.ApiException if the message is too large or its flag is invalid
      */
     @Nullable RequestMessage read(ByteBuf input) {
         while (headerBytes < RequestMessage.HEADER_BYTES) {

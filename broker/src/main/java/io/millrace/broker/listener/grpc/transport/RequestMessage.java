@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.grpc.transport;
 
 import akka.util.ByteString;
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.security.SecurityApi;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.security.SecurityApi;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.security.Acl;
 import io.millrace.protocol.security.AclConversions;
 import io.millrace.protocol.security.Operation;

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.config.LiveSettings;
+import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
+import io.millrace.node.config.LiveSettings;
 import io.millrace.shaded.kafka.common.message.AlterClientQuotasRequestData;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterPartitionReassignmentsRequestData;

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.kafka.admin;
 
 import com.typesafe.config.ConfigValueFactory;
-import io.millrace.broker.api.admin.TopicSettingValue;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.config.ConfiguredValue;
-import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.config.NamedListener;
+import io.millrace.api.admin.TopicSettingValue;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.ConfiguredValue;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.config.NamedListener;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.protocol.v1.BrokerSetting;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.api.group.ConsumerGroupApi;
-import io.millrace.broker.api.request.RequestContext;
+import io.millrace.api.group.ConsumerGroupApi;
+import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;

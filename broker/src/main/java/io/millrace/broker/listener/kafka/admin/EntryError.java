@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import org.jspecify.annotations.Nullable;
 

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.api.request.RequestContext;
+import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.Collection;

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.share.KafkaShareAdminApi;
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
+import io.millrace.api.Apis;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.share.KafkaShareAdminApi;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import io.millrace.shaded.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import io.millrace.shaded.kafka.common.requests.DescribeConfigsResponse.ConfigSource;

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.admin.ClusterAdminApi;
-import io.millrace.broker.api.inspection.InspectionApi;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.Apis;
+import io.millrace.api.admin.ClusterAdminApi;
+import io.millrace.api.inspection.InspectionApi;
+import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;

@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.kafka.admin;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.admin.TopicSettingValue;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.Apis;
+import io.millrace.api.admin.TopicSettingValue;
+import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteRecordsRequest;

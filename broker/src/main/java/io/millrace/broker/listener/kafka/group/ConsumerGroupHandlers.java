@@ -1,15 +1,15 @@
 package io.millrace.broker.listener.kafka.group;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.group.ConsumerGroupApi;
-import io.millrace.broker.api.group.GroupRequestValidator;
-import io.millrace.broker.api.request.AccessControl;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.Apis;
+import io.millrace.api.group.ConsumerGroupApi;
+import io.millrace.api.group.GroupRequestValidator;
+import io.millrace.api.request.AccessControl;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.node.error.ApiError;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeRequestData;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeResponseData;

@@ -1,11 +1,11 @@
 package io.millrace.broker.listener.kafka.group;
 
-import io.millrace.broker.api.request.AccessControl;
-import io.millrace.broker.classic.ClassicCommand;
-import io.millrace.broker.classic.ClassicError;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.request.AccessControl;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.acl.AclOperation;

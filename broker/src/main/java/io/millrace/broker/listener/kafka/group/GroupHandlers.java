@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.group;
 
-import io.millrace.broker.api.Apis;
+import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.shaded.kafka.common.message.DeleteGroupsRequestData;

@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.broker.api.fetch.LeaderReadApi;
-import io.millrace.broker.api.fetch.LeaderReadApi.PartitionRecords;
-import io.millrace.broker.api.fetch.LeaderReadApi.Position;
-import io.millrace.broker.api.fetch.LeaderReadApi.Source;
-import io.millrace.broker.api.request.NamedPartition;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.fetch.LeaderReadApi;
+import io.millrace.api.fetch.LeaderReadApi.PartitionRecords;
+import io.millrace.api.fetch.LeaderReadApi.Position;
+import io.millrace.api.fetch.LeaderReadApi.Source;
+import io.millrace.api.request.NamedPartition;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
+import io.millrace.node.error.ApiError;
 import io.millrace.shaded.kafka.common.message.FetchRequestData;
 import io.millrace.shaded.kafka.common.message.FetchRequestData.FetchPartition;
 import io.millrace.shaded.kafka.common.message.FetchRequestData.FetchTopic;

@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.metadata.MetadataApi;
-import io.millrace.broker.api.metadata.MetadataApi.CurrentLeader;
-import io.millrace.broker.api.metadata.MetadataApi.TopicInfo;
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
+import io.millrace.api.Apis;
+import io.millrace.api.metadata.MetadataApi;
+import io.millrace.api.metadata.MetadataApi.CurrentLeader;
+import io.millrace.api.metadata.MetadataApi.TopicInfo;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

@@ -1,14 +1,14 @@
 package io.millrace.broker.listener.kafka.records;
 
-import io.millrace.broker.api.fetch.LeaderReadApi;
-import io.millrace.broker.api.metadata.MetadataApi;
-import io.millrace.broker.api.produce.ProduceApi;
-import io.millrace.broker.api.produce.ProduceValidator;
-import io.millrace.broker.api.produce.TransactionalWrite;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.fetch.LeaderReadApi;
+import io.millrace.api.metadata.MetadataApi;
+import io.millrace.api.produce.ProduceApi;
+import io.millrace.api.produce.ProduceValidator;
+import io.millrace.api.produce.TransactionalWrite;
+import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CorruptRecordBatchException;

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.broker.api.request.ErrorDescriptions;
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
+import io.millrace.api.request.ErrorDescriptions;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.broker.error.ApiError;
+import io.millrace.node.error.ApiError;
 import io.millrace.shaded.kafka.common.Uuid;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

@@ -1,15 +1,15 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.broker.api.request.ExceptionMapper;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.request.ExceptionMapper;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
-import io.millrace.broker.security.Session;
-import io.millrace.broker.security.authentication.Authenticator;
-import io.millrace.broker.security.tls.BrokerTls;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.security.Session;
+import io.millrace.node.security.authentication.Authenticator;
+import io.millrace.node.security.tls.BrokerTls;
 import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.security.ListenerSecurity;
 import io.millrace.shaded.kafka.common.message.SaslAuthenticateRequestData;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.security.Session;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import org.jspecify.annotations.Nullable;
 

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.broker.error.ApiError;
-import io.millrace.broker.error.ApiException;
-import io.millrace.broker.security.Session;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.security.Session;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 

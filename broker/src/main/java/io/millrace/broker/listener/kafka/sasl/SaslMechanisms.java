@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.sasl;
 
-import io.millrace.broker.security.Session;
-import io.millrace.broker.security.authentication.Authenticator;
+import io.millrace.node.security.Session;
+import io.millrace.node.security.authentication.Authenticator;
 import io.millrace.protocol.security.ScramMechanism;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;

@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.broker.api.share.SharedPartition;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.share.SharedPartition;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.Settlement;
 import java.util.EnumMap;
 import java.util.HashMap;

@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.broker.api.share.Delivery;
+import io.millrace.api.share.Delivery;
 import io.millrace.broker.listener.kafka.request.RecordChunks;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.BatchStamp;

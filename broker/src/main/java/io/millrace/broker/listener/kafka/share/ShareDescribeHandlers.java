@@ -1,16 +1,16 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.metadata.MetadataApi;
-import io.millrace.broker.api.request.NamedPartition;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.share.KafkaShareAdminApi;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.Apis;
+import io.millrace.api.metadata.MetadataApi;
+import io.millrace.api.request.NamedPartition;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.share.KafkaShareAdminApi;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupPartition;

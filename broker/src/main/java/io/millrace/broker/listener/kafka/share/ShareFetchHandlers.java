@@ -1,16 +1,16 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.memory.ResponseMemoryPool;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.share.AcquireLimits;
-import io.millrace.broker.api.share.Delivery;
-import io.millrace.broker.api.share.ShareSubscriber;
-import io.millrace.broker.api.share.SharedPartition;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.Apis;
+import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.share.AcquireLimits;
+import io.millrace.api.share.Delivery;
+import io.millrace.api.share.ShareSubscriber;
+import io.millrace.api.share.SharedPartition;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.errors.RetriableException;

@@ -1,15 +1,15 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.request.AccessControl;
-import io.millrace.broker.api.share.ShareOffsetsApi;
-import io.millrace.broker.api.share.ShareOffsetsApi.ResettableTopic;
-import io.millrace.broker.error.ApiException;
+import io.millrace.api.Apis;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.share.ShareOffsetsApi;
+import io.millrace.api.share.ShareOffsetsApi.ResettableTopic;
 import io.millrace.broker.listener.kafka.group.GroupCalls;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
+import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.shaded.kafka.common.message.AlterShareGroupOffsetsRequestData;

@@ -1,8 +1,8 @@
 package io.millrace.broker.listener.kafka.share;
 
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.share.ShareApi;
-import io.millrace.broker.api.share.ShareSubscriber;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.share.ShareApi;
+import io.millrace.api.share.ShareSubscriber;
 import io.millrace.broker.listener.kafka.request.ConnectionState;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import java.util.List;

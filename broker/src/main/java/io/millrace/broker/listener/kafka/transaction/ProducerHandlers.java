@@ -2,13 +2,13 @@ package io.millrace.broker.listener.kafka.transaction;
 
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 
-import io.millrace.broker.api.produce.ProduceApi;
-import io.millrace.broker.api.request.NamedPartition;
-import io.millrace.broker.api.transaction.TransactionApi;
-import io.millrace.broker.api.transaction.TransactionalProducer;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.produce.ProduceApi;
+import io.millrace.api.request.NamedPartition;
+import io.millrace.api.transaction.TransactionApi;
+import io.millrace.api.transaction.TransactionalProducer;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.shaded.kafka.common.errors.RetriableException;

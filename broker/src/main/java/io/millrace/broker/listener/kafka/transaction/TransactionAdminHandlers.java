@@ -3,12 +3,12 @@ package io.millrace.broker.listener.kafka.transaction;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
 
-import io.millrace.broker.api.request.NamedPartition;
-import io.millrace.broker.api.request.RequestContext;
-import io.millrace.broker.api.transaction.TransactionApi;
-import io.millrace.broker.error.ApiError;
+import io.millrace.api.request.NamedPartition;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.transaction.TransactionApi;
 import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
+import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.DescribeTransactionRequest;
 import io.millrace.protocol.v1.TransactionDescription;
 import io.millrace.protocol.v1.TransactionPartition;

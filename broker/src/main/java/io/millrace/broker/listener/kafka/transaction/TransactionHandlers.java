@@ -1,6 +1,6 @@
 package io.millrace.broker.listener.kafka.transaction;
 
-import io.millrace.broker.api.Apis;
+import io.millrace.api.Apis;
 import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.shaded.kafka.common.message.AddOffsetsToTxnRequestData;
 import io.millrace.shaded.kafka.common.message.AddPartitionsToTxnRequestData;

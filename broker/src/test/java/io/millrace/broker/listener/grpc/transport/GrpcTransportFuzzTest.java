@@ -3,8 +3,8 @@ package io.millrace.broker.listener.grpc.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
-import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.net.CloseCause;
+import io.millrace.node.error.ApiException;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.util.HexFormat;

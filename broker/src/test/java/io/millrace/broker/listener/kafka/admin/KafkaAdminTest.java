@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.millrace.api.security.SecurityApi;
 import io.millrace.broker.TestBroker;
-import io.millrace.broker.api.security.SecurityApi;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
 import io.millrace.shaded.kafka.common.message.AlterConfigsRequestData;
 import io.millrace.shaded.kafka.common.message.AlterConfigsResponseData;

@@ -3,7 +3,7 @@ package io.millrace.broker.listener.kafka.differential;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.millrace.broker.coordinator.group.classic.ConsumerProtocol;
+import io.millrace.coordinator.group.classic.ConsumerProtocol;
 import io.millrace.shaded.kafka.common.protocol.ApiKeys;
 import java.time.Duration;
 import java.util.List;

@@ -13,10 +13,10 @@ import static io.millrace.broker.listener.kafka.records.RecordRequests.partition
 import static io.millrace.broker.listener.kafka.records.RecordRequests.produce;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.FreePorts;
 import io.millrace.broker.TestBroker;
-import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.listener.kafka.KafkaTestClient;
+import io.millrace.node.FreePorts;
+import io.millrace.node.config.BrokerSettings;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.TransferLeaderRequest;

@@ -3,7 +3,7 @@ package io.millrace.broker.listener.kafka.share;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.millrace.broker.api.share.SharedPartition;
+import io.millrace.api.share.SharedPartition;
 import io.millrace.protocol.v1.Settlement;
 import io.millrace.shaded.kafka.common.Uuid;
 import java.util.List;

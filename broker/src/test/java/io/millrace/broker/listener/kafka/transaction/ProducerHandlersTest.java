@@ -2,7 +2,7 @@ package io.millrace.broker.listener.kafka.transaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.error.ApiError;
+import io.millrace.node.error.ApiError;
 import io.millrace.shaded.kafka.common.protocol.Errors;
 import java.util.List;
 import java.util.OptionalInt;

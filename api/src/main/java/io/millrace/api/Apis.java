@@ -1,0 +1,297 @@
+package io.millrace.api;
+
+import io.millrace.api.admin.AdminApi;
+import io.millrace.api.admin.ClusterAdminApi;
+import io.millrace.api.admin.ClusterApi;
+import io.millrace.api.admin.RecordDeletion;
+import io.millrace.api.admin.StalledWriteApi;
+import io.millrace.api.consume.ConsumeApi;
+import io.millrace.api.fetch.FetchApi;
+import io.millrace.api.fetch.LeaderReadApi;
+import io.millrace.api.fetch.ReplicaSelector;
+import io.millrace.api.group.ClassicGroupApi;
+import io.millrace.api.group.ConsumerGroupApi;
+import io.millrace.api.group.GroupApi;
+import io.millrace.api.group.GroupOffsetsApi;
+import io.millrace.api.group.TransactionalCommits;
+import io.millrace.api.health.HealthService;
+import io.millrace.api.inspection.InspectionApi;
+import io.millrace.api.memory.RequestMemoryPool;
+import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.api.metadata.HighWatermarkCache;
+import io.millrace.api.metadata.LeaderHints;
+import io.millrace.api.metadata.MetadataApi;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.metrics.StatusExchange;
+import io.millrace.api.produce.ProduceApi;
+import io.millrace.api.produce.ProduceValidator;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.ExceptionMapper;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.api.route.RouteApi;
+import io.millrace.api.scheduler.ScheduleValidator;
+import io.millrace.api.scheduler.SchedulerApi;
+import io.millrace.api.security.SecurityApi;
+import io.millrace.api.share.QueueApis;
+import io.millrace.api.share.ShareBackend;
+import io.millrace.api.trace.TraceApi;
+import io.millrace.api.transaction.TransactionApi;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.route.RouteCoordinatorClient;
+import io.millrace.coordinator.scheduler.SchedulerClient;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.cluster.controller.LeaderTransferClient;
+import io.millrace.node.cluster.controller.ProducerIdManager;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.LeaderView;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.node.security.authentication.Authenticator;
+import io.millrace.node.security.quota.Quotas;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.storage.DiskReport;
+import io.millrace.partition.metrics.LedPartitions;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * All operations of a broker, as the listeners see them. Thread-safe.
+ *
+ * @param access authorizes the few requests that a listener serves itself
+ * @param errors converts the failure of an operation to the error for the client, and counts it
+ * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
+ */
+public record Apis(
+        ProduceApi produce,
+        FetchApi fetch,
+        LeaderReadApi leaderReads,
+        MetadataApi metadata,
+        SchedulerApi scheduler,
+        GroupApi groups,
+        ConsumerGroupApi consumerGroups,
+        ClassicGroupApi classicGroups,
+        GroupOffsetsApi groupOffsets,
+        ConsumeApi consume,
+        QueueApis queues,
+        TraceApi traces,
+        TransactionApi transactions,
+        AdminApi admin,
+        ClusterAdminApi clusterAdmin,
+        StalledWriteApi stalledWrites,
+        ClusterApi cluster,
+        InspectionApi inspection,
+        RouteApi routes,
+        SecurityApi security,
+        Authenticator authenticator,
+        AccessControl access,
+        Quotas quotas,
+        ExceptionMapper errors,
+        ResponseMemoryPool responseMemory,
+        Supplier<Optional<String>> clusterId) {
+
+    /**
+     * The dependencies of the operations.
+     *
+     * @param metrics supplies all metrics in the Prometheus text format
+     * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
+     * @param errors receives the reason of each error that is returned to a client
+     */
+    public record Backend(
+            Authenticator authenticator,
+            Optional<BrokerTls> tls,
+            AccessControl access,
+            Quotas quotas,
+            Supplier<ClusterMetadata> metadata,
+            Supplier<String> metrics,
+            Supplier<Optional<String>> clusterId,
+            TopicLookup topics,
+            PartitionGateway gateway,
+            PartitionReader reader,
+            LeaderView leaders,
+            LedPartitions ledPartitions,
+            ControllerClient controllerClient,
+            LeaderTransferClient leaderTransfers,
+            ProducerIdManager producerIds,
+            SchedulerClient schedulers,
+            GroupCoordinatorClient groups,
+            TransactionCoordinatorClient transactions,
+            InspectionService inspection,
+            IntPredicate alive,
+            IntPredicate suspected,
+            HealthService health,
+            StatusExchange statuses,
+            DiskReport disk,
+            ResponseMemoryPool responseMemory,
+            LongSupplier wallClockMillis,
+            Consumer<String> errors) {}
+
+    /**
+     * Creates the operations.
+     *
+     * @param executor runs work that must not block a router's thread, such as decoding records
+     */
+    public static Apis create(LiveSettings live, Backend backend, Executor executor) {
+        BrokerSettings settings = live.get();
+        ExceptionMapper errors = new ExceptionMapper(backend.errors());
+        AccessControl access = backend.access();
+        RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
+        LeaderHints leaders = new LeaderHints(
+                backend.leaders(), settings.brokerId(), backend.suspected(), backend.topics()::uncheckedMetadata);
+        ProduceApi produce = new ProduceApi(
+                access,
+                backend.quotas().produce(),
+                new ProduceValidator(
+                        backend.topics(),
+                        () -> live.get().messageBytesMax(),
+                        settings.requestBytesMax(),
+                        settings.decompressedBytesMax(),
+                        backend.wallClockMillis()),
+                backend.topics(),
+                backend.gateway(),
+                new RequestMemoryPool(() -> live.get().clientListener().connectionBytesMax()),
+                backend.responseMemory(),
+                leaders,
+                backend.producerIds(),
+                backend.transactions(),
+                timeouts,
+                errors);
+        FetchApi fetch = new FetchApi(
+                access,
+                backend.quotas().fetch(),
+                backend.topics(),
+                backend.gateway(),
+                leaders,
+                timeouts,
+                errors,
+                settings.partition().fetchBytesMax(),
+                backend.responseMemory(),
+                executor);
+        TransactionalCommits commits = new TransactionalCommits(access, backend.groups(), backend.transactions());
+        GroupApi groups = new GroupApi(
+                access,
+                backend.topics(),
+                backend.groups(),
+                commits,
+                new HighWatermarkCache(backend.gateway()),
+                timeouts);
+        AdminApi admin = new AdminApi(
+                access,
+                backend.topics(),
+                backend.controllerClient(),
+                backend.leaders(),
+                backend.inspection(),
+                timeouts,
+                live,
+                new RecordDeletion(access, backend.topics(), backend.gateway(), timeouts));
+        ClusterAdminApi clusterAdmin = new ClusterAdminApi(
+                access,
+                backend.topics(),
+                backend.controllerClient(),
+                backend.leaderTransfers(),
+                backend.leaders(),
+                timeouts,
+                backend.alive(),
+                live);
+        ClusterApi cluster = new ClusterApi(
+                access,
+                backend.topics(),
+                backend.leaders(),
+                backend.alive().and(backend.suspected().negate()),
+                backend.health(),
+                settings.diskReserve(),
+                backend.disk());
+        ConsumeApi consume = new ConsumeApi(access, backend.topics(), groups, fetch, errors);
+        InspectionApi inspection = new InspectionApi(
+                access,
+                groups,
+                new InspectionApi.Sources(
+                        backend.metadata(),
+                        backend.topics(),
+                        backend.leaders(),
+                        backend.inspection(),
+                        backend.controllerClient(),
+                        backend.groups()::coordinatorPartition,
+                        backend.alive(),
+                        backend.disk(),
+                        backend.health(),
+                        backend.statuses(),
+                        backend.metrics(),
+                        live));
+        SecurityApi security = new SecurityApi(
+                access,
+                () -> backend.topics().metadata().security(),
+                backend.controllerClient(),
+                timeouts,
+                settings.security(),
+                certificate -> backend.tls().flatMap(tls -> tls.brokerUsing(certificate, backend.alive())));
+        ShareBackend shares = new ShareBackend(
+                access,
+                backend.topics(),
+                new ShareCoordinatorClient(backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
+                backend.reader(),
+                leaders,
+                backend.quotas().fetch(),
+                timeouts,
+                backend.gateway()::nowMillis,
+                executor);
+        return new Apis(
+                produce,
+                fetch,
+                new LeaderReadApi(
+                        access,
+                        new ReplicaSelector(
+                                backend.topics(), leaders, () -> live.get().followerRead()),
+                        backend.ledPartitions(),
+                        timeouts,
+                        errors,
+                        settings.partition().fetchBytesMax(),
+                        executor),
+                new MetadataApi(access, backend.topics(), leaders, backend.alive(), executor),
+                new SchedulerApi(
+                        access,
+                        backend.quotas(),
+                        backend.topics(),
+                        new ScheduleValidator(
+                                backend.topics(), () -> live.get().messageBytesMax(), settings.requestBytesMax()),
+                        backend.schedulers(),
+                        timeouts),
+                groups,
+                new ConsumerGroupApi(access, backend.groups(), timeouts, settings.kafkaConsumers()),
+                new ClassicGroupApi(
+                        access, backend.topics(), backend.groups(), leaders, timeouts, settings.kafkaConsumers()),
+                new GroupOffsetsApi(access, backend.topics(), backend.groups(), commits, timeouts),
+                consume,
+                QueueApis.create(shares, groups),
+                new TraceApi(shares, backend.groups(), inspection),
+                new TransactionApi(
+                        access, backend.topics(), backend.transactions(), backend.gateway(), leaders, timeouts),
+                admin,
+                clusterAdmin,
+                new StalledWriteApi(access, backend.topics(), backend.gateway(), backend.controllerClient(), timeouts),
+                cluster,
+                inspection,
+                new RouteApi(
+                        access,
+                        backend.topics(),
+                        new RouteCoordinatorClient(
+                                backend.topics()::metadata, backend.gateway(), backend.controllerClient()),
+                        timeouts,
+                        executor),
+                security,
+                backend.authenticator(),
+                access,
+                backend.quotas(),
+                errors,
+                backend.responseMemory(),
+                backend.clusterId());
+    }
+}

@@ -1,0 +1,117 @@
+package io.millrace.api.admin;
+
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.runtime.CoordinatorClient;
+import io.millrace.coordinator.runtime.StalledRecord;
+import io.millrace.coordinator.runtime.StalledWrites;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.partition.net.ClientText;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ListStalledWritesRequest;
+import io.millrace.protocol.v1.ListStalledWritesResponse;
+import io.millrace.protocol.v1.SkipStalledWriteRequest;
+import io.millrace.protocol.v1.SkipStalledWriteResponse;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.regex.Matcher;
+
+/** The operations on internal writes that keep failing. {@code admin.proto} lists their errors. Thread-safe. */
+public final class StalledWriteApi {
+    /** An unavailable coordinator must not use up the caller's deadline. */
+    private static final long LIST_TIMEOUT_MILLIS = 3_000;
+
+    private final AccessControl access;
+    private final PartitionGateway gateway;
+    private final RequestTimeouts timeouts;
+    private final Map<String, CoordinatorClient<StalledWrites.Command, StalledWrites.Reply>> clients = new TreeMap<>();
+
+    public StalledWriteApi(
+            AccessControl access,
+            TopicLookup topics,
+            PartitionGateway gateway,
+            ControllerClient controller,
+            RequestTimeouts timeouts) {
+        this.access = access;
+        this.gateway = gateway;
+        this.timeouts = timeouts;
+        for (String topic : List.of(TopicName.SHARES, TopicName.SCHEDULER, TopicName.ROUTES, TopicName.TRANSACTIONS)) {
+            clients.put(
+                    topic,
+                    new CoordinatorClient<>(topic, StalledWrites.MESSAGES, topics::metadata, gateway, controller));
+        }
+    }
+
+    /** Requires ALTER, because it names the topics, groups and transactional ids of all users. */
+    public CompletionStage<ListStalledWritesResponse> list(ListStalledWritesRequest request, RequestContext caller) {
+        access.require(caller, Operation.ALTER, Resource.CLUSTER);
+        long deadline = gateway.nowMillis() + Math.min(LIST_TIMEOUT_MILLIS, timeouts.timeoutMillis(caller));
+        var command = new StalledWrites.ListStalled(ClientText.escape(request.getTopic()));
+        var response = CompletableFuture.completedStage(ListStalledWritesResponse.newBuilder());
+        for (var client : clients.values()) {
+            response = response.thenCombine(
+                    client.queryAll(command, StalledWriteApi::records, deadline), StalledWriteApi::add);
+        }
+        return response.thenApply(ListStalledWritesResponse.Builder::build).toCompletableFuture();
+    }
+
+    public CompletionStage<SkipStalledWriteResponse> skip(SkipStalledWriteRequest request, RequestContext caller) {
+        return access.change(
+                caller,
+                Operation.ALTER,
+                Resource.CLUSTER,
+                "skip-stalled-write",
+                Map.of("id", request.getId()),
+                () -> sendSkip(request.getId(), gateway.nowMillis() + timeouts.timeoutMillis(caller)));
+    }
+
+    private CompletionStage<SkipStalledWriteResponse> sendSkip(String id, long deadline) {
+        Matcher parts = StalledWrites.ID.matcher(id);
+        var client = parts.matches() ? clients.get(parts.group(1)) : null;
+        if (client == null) {
+            throw StalledWrites.UNKNOWN_ID.asException();
+        }
+        int partition = Integer.parseInt(parts.group(2));
+        TopicMetadata topic = client.topic()
+                .filter(it -> partition < it.partitionCount())
+                .orElseThrow(StalledWrites.UNKNOWN_ID::asException);
+        var command = new StalledWrites.SkipStalled(id);
+        return client.send(topic, partition, command, CoordinatorClient.CommandKind.WRITE, 0, deadline)
+                .thenApply(StalledWriteApi::records)
+                .thenApply(none -> SkipStalledWriteResponse.getDefaultInstance());
+    }
+
+    private static List<StalledRecord> records(StalledWrites.Reply reply) {
+        StalledWrites.Result result = (StalledWrites.Result) reply;
+        if (result.error().isPresent()) {
+            throw result.error().get().asException();
+        }
+        return result.records();
+    }
+
+    private static ListStalledWritesResponse.Builder add(
+            ListStalledWritesResponse.Builder response, List<Optional<List<StalledRecord>>> results) {
+        results.stream().flatMap(Optional::stream).flatMap(List::stream).forEach(it -> response.addWritesBuilder()
+                .setId(it.id())
+                .setKind(it.description().kind())
+                .setOwner(it.description().owner())
+                .setSource(it.description().source())
+                .setTarget(it.description().target())
+                .setFailingMillis(it.failingMillis())
+                .setError(it.error())
+                .setSkippable(it.skippable()));
+        int unavailable = Collections.frequency(results, Optional.empty());
+        return response.setUnavailableCoordinators(response.getUnavailableCoordinators() + unavailable);
+    }
+}

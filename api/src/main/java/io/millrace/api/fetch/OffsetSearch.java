@@ -1,0 +1,87 @@
+package io.millrace.api.fetch;
+
+import io.millrace.api.fetch.LeaderReadApi.Found;
+import io.millrace.node.routing.PartitionRequest;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/**
+ * An offset lookup in one partition.
+ *
+ * @param leaderEpoch the epoch of the partition's current leader
+ * @param mode the isolation of the lookup
+ * @param partition sends a request to that leader
+ */
+record OffsetSearch(
+        int leaderEpoch, ReadMode mode, Function<PartitionRequest, CompletionStage<PartitionReply>> partition) {
+
+    CompletionStage<Found> find(LeaderReadApi.Search search, long timestampMillis) {
+        return switch (search) {
+            case EARLIEST -> range(ReadMode.LEADER).thenCompose(range -> withEpoch(range.logStartOffset(), -1));
+            case LATEST -> range(mode).thenApply(this::end);
+            case CONFIRMED_LATEST -> range(new ReadMode(false, true)).thenApply(this::end);
+            case TIMESTAMP -> firstAtOrAfter(timestampMillis).thenCompose(this::withEpoch);
+            case MAX_TIMESTAMP -> largest(Optional.empty(), Long.MAX_VALUE).thenCompose(this::withEpoch);
+            case NOTHING -> CompletableFuture.completedFuture(Found.NONE);
+        };
+    }
+
+    private Found end(PartitionReply.Offsets range) {
+        return new Found(mode.endOffset(range.highWatermark(), range.lastStableOffset()), -1, leaderEpoch, null);
+    }
+
+    /**
+     * Bisects the timestamps, in at most 64 index lookups. The largest timestamps of the segments would not do, because
+     * they include records that are deleted or not committed.
+     *
+     * @param best the record with the largest timestamp so far
+     * @param upperBound no record has a larger timestamp
+     */
+    private CompletionStage<Optional<OffsetAndTimestamp>> largest(Optional<OffsetAndTimestamp> best, long upperBound) {
+        long reached = best.map(OffsetAndTimestamp::timestampMillis).orElse(-1L);
+        if (reached >= upperBound) {
+            return CompletableFuture.completedFuture(best);
+        }
+        long middle = best.isEmpty() ? 0 : reached + 1 + (upperBound - reached - 1) / 2;
+        return firstAtOrAfter(middle)
+                .thenCompose(found -> found.isPresent() ? largest(found, upperBound) : largest(best, middle - 1));
+    }
+
+    private CompletionStage<Found> withEpoch(Optional<OffsetAndTimestamp> record) {
+        return record.map(found -> withEpoch(found.offset(), found.timestampMillis()))
+                .orElseGet(() -> CompletableFuture.completedFuture(Found.NONE));
+    }
+
+    /** Reads the epoch from the record's batch. It stays unknown if that fails, for example after retention. */
+    private CompletionStage<Found> withEpoch(long offset, long timestampMillis) {
+        return partition
+                .apply(new PartitionRequest.Fetch(offset, 1, 1, 0, ReadMode.LEADER))
+                .handle((reply, thrown) -> {
+                    int epoch = -1;
+                    if (reply instanceof PartitionReply.Fetched fetched) {
+                        epoch = fetched.batches().isEmpty()
+                                ? leaderEpoch
+                                : fetched.batches().batches().get(0).partitionLeaderEpoch();
+                    }
+                    return new Found(offset, timestampMillis, epoch, null);
+                });
+    }
+
+    private CompletionStage<PartitionReply.Offsets> range(ReadMode rangeMode) {
+        return partition
+                .apply(new PartitionRequest.Offsets(OptionalLong.empty(), rangeMode))
+                .thenApply(PartitionReply.Offsets.class::cast);
+    }
+
+    private CompletionStage<Optional<OffsetAndTimestamp>> firstAtOrAfter(long timestampMillis) {
+        return partition
+                .apply(new PartitionRequest.Offsets(OptionalLong.of(timestampMillis), mode))
+                .thenApply(reply -> ((PartitionReply.Offsets) reply).atTimestamp());
+    }
+}

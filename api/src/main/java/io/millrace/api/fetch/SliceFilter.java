@@ -1,0 +1,72 @@
+package io.millrace.api.fetch;
+
+import io.millrace.coordinator.filter.FilterScan;
+import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchFilter;
+import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.record.RecordLimits;
+import java.io.ByteArrayOutputStream;
+import java.util.Iterator;
+
+/**
+ * The filtering of the batches of one read. The result looks like a compacted log, so clients need no special handling.
+ * Its last batch, which may be empty, ends before the first record that was not evaluated.
+ */
+final class SliceFilter {
+    /** Compressed batches can grow a thousandfold, so the size of the read does not bound the work. */
+    private static final int DECODED_BYTES_MAX = 8 << 20;
+
+    private final FilterScan scan;
+    private final long fromOffset;
+    private long stopOffset = Long.MAX_VALUE;
+    private long decodedBytes;
+    private long storedBytes;
+
+    SliceFilter(FilterScan scan, long fromOffset) {
+        this.scan = scan;
+        this.fromOffset = fromOffset;
+    }
+
+    LogSlice apply(LogSlice slice) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        Iterator<RecordBatch> batches = slice.batches().iterator();
+        boolean continues = batches.hasNext();
+        while (continues) {
+            RecordBatch batch = batches.next();
+            storedBytes += batch.sizeInBytes();
+            RecordBatch kept = batch.isControl() ? batch : RecordBatchFilter.retain(batch, this::keeps);
+            if (stopOffset < kept.nextOffset()) {
+                kept = RecordBatchFilter.endBefore(kept, stopOffset);
+            }
+            continues = batches.hasNext() && !isExhausted();
+            if (kept.recordCount() > 0 || !continues) {
+                out.write(kept.bytes().unsafeArray(), kept.bytes().unsafeOffset(), kept.sizeInBytes());
+            }
+        }
+        return LogSlice.of(Payload.wrap(out.toByteArray()));
+    }
+
+    /** Returns the stored size of the batches that were examined. */
+    long storedBytes() {
+        return storedBytes;
+    }
+
+    private boolean keeps(RecordCursor record) {
+        if (record.offset() < fromOffset) {
+            return false;
+        }
+        if (isExhausted()) {
+            stopOffset = Math.min(stopOffset, record.offset());
+            return false;
+        }
+        decodedBytes += record.sizeInBytes() + RecordLimits.headerOverheadBytes(record.headerCount());
+        return scan.test(record.toRecord()) == RecordFilter.Result.MATCH;
+    }
+
+    private boolean isExhausted() {
+        return scan.isExhausted() || decodedBytes >= DECODED_BYTES_MAX;
+    }
+}

@@ -1,0 +1,492 @@
+package io.millrace.api.group;
+
+import static io.millrace.api.group.GroupRequestValidator.check;
+import static io.millrace.api.group.GroupRequestValidator.checkGroup;
+import static io.millrace.api.group.GroupRequestValidator.checkGroupOrEmpty;
+import static io.millrace.api.group.GroupRequestValidator.checkName;
+import static io.millrace.api.group.GroupRequestValidator.checkOptional;
+import static io.millrace.api.group.GroupRequestValidator.checkSize;
+import static io.millrace.api.group.GroupRequestValidator.membership;
+
+import io.millrace.api.metadata.HighWatermarkCache;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.ErrorDescriptions;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.group.state.GroupCommand;
+import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.partition.net.ClientText;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.CommitOffsetsRequest;
+import io.millrace.protocol.v1.CommitOffsetsResponse;
+import io.millrace.protocol.v1.CommitResult;
+import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.protocol.v1.DeleteGroupResponse;
+import io.millrace.protocol.v1.DescribeGroupRequest;
+import io.millrace.protocol.v1.DescribeGroupResponse;
+import io.millrace.protocol.v1.FetchOffsetsRequest;
+import io.millrace.protocol.v1.FetchOffsetsResponse;
+import io.millrace.protocol.v1.HeartbeatRequest;
+import io.millrace.protocol.v1.HeartbeatResponse;
+import io.millrace.protocol.v1.LeaveGroupRequest;
+import io.millrace.protocol.v1.LeaveGroupResponse;
+import io.millrace.protocol.v1.ListGroupsRequest;
+import io.millrace.protocol.v1.ListGroupsResponse;
+import io.millrace.protocol.v1.PartitionCommit;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.ResetOffsetsResponse;
+import io.millrace.protocol.v1.TopicPartitions;
+import io.millrace.protocol.v1.Transaction;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+
+/**
+ * The operations on consumer groups and their offsets. They validate requests and forward them to the
+ * coordinators.
+ */
+public final class GroupApi {
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    private static final long OFFSET_LOOKUP_TIMEOUT_MILLIS = 3_000;
+    private static final int PARTITIONS_MAX = 10_000;
+    private static final int METADATA_LENGTH_MAX = 4_096;
+
+    private final AccessControl access;
+    private final GroupAccess groupAccess;
+    private final TopicLookup topics;
+    private final GroupCoordinatorClient groups;
+    private final TransactionalCommits transactions;
+    private final HighWatermarkCache highWatermarks;
+    private final RequestTimeouts timeouts;
+
+    public GroupApi(
+            AccessControl access,
+            TopicLookup topics,
+            GroupCoordinatorClient groups,
+            TransactionalCommits transactions,
+            HighWatermarkCache highWatermarks,
+            RequestTimeouts timeouts) {
+        this.access = access;
+        this.groupAccess = new GroupAccess(access);
+        this.topics = topics;
+        this.groups = groups;
+        this.transactions = transactions;
+        this.highWatermarks = highWatermarks;
+        this.timeouts = timeouts;
+    }
+
+    // Members.
+
+    /** Throws NOT_AUTHORIZED unless the caller may be a member of the group, with a subscription to these topics. */
+    public void authorizeMember(String group, List<String> subscribed, RequestContext context) {
+        groupAccess.requireMember(context, group, subscribed);
+    }
+
+    public CompletionStage<HeartbeatResponse> heartbeat(HeartbeatRequest request, RequestContext context) {
+        authorizeMember(request.getGroup(), request.getSubscription().getTopicsList(), context);
+        checkGroup(request.getGroup());
+        checkName("member_id", request.getMemberId());
+        checkSize(request.getSerializedSize());
+        long wait = Integer.toUnsignedLong(request.getMaxWaitMillis());
+        check(request.getMemberEpoch() >= 0, "member_epoch", "must not be negative");
+        Set<PartitionKey> owned = new TreeSet<>();
+        for (TopicPartitions of : request.getOwnedList()) {
+            of.getPartitionsList().forEach(partition -> owned.add(new PartitionKey(of.getTopicId(), partition)));
+        }
+        GroupCommand.Heartbeat heartbeat = new GroupCommand.Heartbeat(
+                request.getGroup(),
+                request.getMemberId(),
+                request.getMemberEpoch(),
+                request.hasSubscription()
+                        ? Optional.of(membership(request.getSubscription(), context))
+                        : Optional.empty(),
+                owned);
+        return groups.as(access.owner(context))
+                .ask(
+                        request.getGroup(),
+                        heartbeat,
+                        GroupReply.Assigned.class,
+                        wait,
+                        timeouts.timeoutMillis(context, TIMEOUT.plusMillis(wait)))
+                .thenApply(assigned -> {
+                    groupAccess.requireAssignment(context, request.getGroup(), assigned);
+                    return GroupConversions.heartbeat(assigned);
+                });
+    }
+
+    public CompletionStage<LeaveGroupResponse> leaveGroup(LeaveGroupRequest request, RequestContext context) {
+        access.require(context, Operation.READ, Resource.group(request.getGroup()));
+        return leave(request, groupAccess.remover(context), context);
+    }
+
+    /** Removes a member that the broker runs for the caller. It must leave even if the caller has lost its rights. */
+    public CompletionStage<LeaveGroupResponse> leaveUnchecked(LeaveGroupRequest request, RequestContext context) {
+        return leave(request, access.owner(context), context);
+    }
+
+    private CompletionStage<LeaveGroupResponse> leave(LeaveGroupRequest request, Owner caller, RequestContext context) {
+        checkGroup(request.getGroup());
+        checkName("member_id", request.getMemberId());
+        return groups.as(caller)
+                .ask(
+                        request.getGroup(),
+                        new GroupCommand.Leave(
+                                request.getGroup(), request.getMemberId(), request.getRetainAssignment()),
+                        GroupReply.Done.class,
+                        timeout(context))
+                .thenApply(done -> LeaveGroupResponse.getDefaultInstance());
+    }
+
+    // Offsets.
+
+    public CompletionStage<CommitOffsetsResponse> commitOffsets(CommitOffsetsRequest request, RequestContext context) {
+        if (request.hasTransaction()) {
+            transactions.authorize(claimOf(request.getTransaction()), context);
+        }
+        access.require(context, Operation.READ, Resource.group(request.getGroup()));
+        Map<String, ApiError> denied = access.deniedTopics(
+                context, Operation.READ, request.getOffsetsList().stream().map(PartitionCommit::getTopic));
+        checkGroupOrEmpty(request.getGroup());
+        checkOptional("member_id", request.getMemberId());
+        checkSize(request.getSerializedSize());
+        int count = request.getOffsetsCount();
+        check(count >= 1 && count <= PARTITIONS_MAX, "offsets", "must have 1 to " + PARTITIONS_MAX + " entries");
+        long timeout = timeout(context);
+        List<CompletionStage<ValidatedOffset>> checks = new ArrayList<>();
+        Set<PartitionKey> seen = new HashSet<>();
+        for (PartitionCommit commit : request.getOffsetsList()) {
+            ApiError denial = denied.get(commit.getTopic());
+            checks.add(
+                    denial != null
+                            ? CompletableFuture.completedFuture(ValidatedOffset.rejected(denial))
+                            : validate(commit, seen, Math.min(OFFSET_LOOKUP_TIMEOUT_MILLIS, timeout / 2)));
+        }
+        return all(checks).thenCompose(offsets -> commit(request, offsets, timeout, context));
+    }
+
+    private static TransactionalCommits.Claim claimOf(Transaction transaction) {
+        return new TransactionalCommits.Claim(
+                transaction.getTransactionalId(), transaction.getProducerId(), transaction.getProducerEpoch(), true);
+    }
+
+    /** The validation result for one offset. Exactly one component is present. */
+    private record ValidatedOffset(Optional<GroupCommand.PartitionOffset> offset, Optional<ApiError> error) {
+        static ValidatedOffset rejected(ApiError failure) {
+            return new ValidatedOffset(Optional.empty(), Optional.of(failure));
+        }
+    }
+
+    private CompletionStage<ValidatedOffset> validate(
+            PartitionCommit commit, Set<PartitionKey> seen, long lookupTimeoutMillis) {
+        check(commit.getOffset() >= 0, "offset", "must not be negative");
+        check(
+                commit.getMetadata().length() <= METADATA_LENGTH_MAX,
+                "metadata",
+                "must have at most " + METADATA_LENGTH_MAX + " characters");
+        PartitionTarget target;
+        try {
+            TopicMetadata topic = consumableTopic(topics.metadata(), commit.getTopic(), commit.getTopicId());
+            target = topics.partition(topic, commit.getPartition());
+        } catch (ApiException e) {
+            return CompletableFuture.completedFuture(ValidatedOffset.rejected(e.error()));
+        }
+        check(seen.add(target.key()), "offsets", target + " is listed twice");
+        return highWatermarks
+                .validateCommit(commit.getOffset(), target, lookupTimeoutMillis)
+                .thenApply(problem -> problem.isPresent()
+                        ? ValidatedOffset.rejected(problem.get())
+                        : new ValidatedOffset(
+                                Optional.of(new GroupCommand.PartitionOffset(
+                                        target.key(),
+                                        target.topic(),
+                                        new OffsetAndMetadata(commit.getOffset(), commit.getMetadata()))),
+                                Optional.empty()));
+    }
+
+    private CompletionStage<CommitOffsetsResponse> commit(
+            CommitOffsetsRequest request, List<ValidatedOffset> validated, long timeoutMillis, RequestContext context) {
+        List<GroupCommand.PartitionOffset> valid =
+                validated.stream().flatMap(one -> one.offset().stream()).toList();
+        GroupCommand.Commit commit = new GroupCommand.Commit(
+                request.getGroup(), request.getMemberId(), request.getMemberEpoch(), valid, request.getAllowRewind());
+        CompletionStage<GroupReply> reply;
+        if (request.hasTransaction()) {
+            validated.forEach(one -> one.error().ifPresent(error -> {
+                throw error.asException();
+            }));
+            reply = transactions.commit(
+                    claimOf(request.getTransaction()), commit, Optional.empty(), timeoutMillis, context);
+        } else {
+            reply = groups.as(access.owner(context)).ask(request.getGroup(), commit, GroupReply.class, timeoutMillis);
+        }
+        return reply.thenApply(GroupReply.OffsetsCommitted.class::cast).thenApply(committed -> {
+            CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
+            int next = 0;
+            for (int i = 0; i < validated.size(); i++) {
+                GroupReply.CommitOutcome outcome = validated.get(i).error().isPresent()
+                        ? new GroupReply.CommitOutcome(
+                                Optional.empty(), validated.get(i).error())
+                        : committed.outcomes().get(next++);
+                response.addResults(result(request.getOffsets(i), outcome));
+            }
+            return response.build();
+        });
+    }
+
+    private static CommitResult result(PartitionCommit commit, GroupReply.CommitOutcome outcome) {
+        CommitResult.Builder result = CommitResult.newBuilder()
+                .setTopic(ClientText.escape(commit.getTopic()))
+                .setPartition(commit.getPartition());
+        outcome.offset().ifPresent(result::setCommittedOffset);
+        outcome.error().ifPresent(failure -> result.setError(ErrorDescriptions.toErrorMessage(failure)));
+        return result.build();
+    }
+
+    public CompletionStage<FetchOffsetsResponse> fetchOffsets(FetchOffsetsRequest request, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.group(request.getGroup()));
+        access.requireTopics(
+                context,
+                Operation.DESCRIBE,
+                request.getPartitionsList().stream().map(TopicPartitions::getTopic));
+        checkGroupOrEmpty(request.getGroup());
+        checkOptional("member_id", request.getMemberId());
+        Set<PartitionKey> requested = new HashSet<>();
+        targets(request.getPartitionsList()).forEach(target -> requested.add(target.key()));
+        return groups.ask(
+                        request.getGroup(),
+                        new GroupCommand.FetchOffsets(
+                                request.getGroup(),
+                                request.getMemberId(),
+                                request.getMemberEpoch(),
+                                request.getRequireStable()),
+                        GroupReply.Offsets.class,
+                        timeout(context))
+                .thenApply(offsets -> {
+                    Predicate<PartitionKey> selected = request.getPartitionsCount() == 0
+                            ? key -> access.visibleTopics(context)
+                                    .test(offsets.topicNames().getOrDefault(key.topicId(), ""))
+                            : requested::contains;
+                    if (request.getRequireStable()
+                            && offsets.unstable().stream().anyMatch(selected)) {
+                        throw new ApiError.UnstableOffsets(request.getGroup()).asException();
+                    }
+                    FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
+                    for (GroupReply.OffsetEntry offset : offsets.offsets()) {
+                        if (offset.committed().isPosition() && selected.test(offset.partition())) {
+                            response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
+                        }
+                    }
+                    return response.build();
+                });
+    }
+
+    public CompletionStage<ResetOffsetsResponse> resetOffsets(ResetOffsetsRequest request, RequestContext context) {
+        return runReset(request, context, "reset-offsets", () -> reset(request, context));
+    }
+
+    /** Authorizes and runs the reset of a consumer group or a share group. It is audited unless it is a dry run. */
+    public CompletionStage<ResetOffsetsResponse> runReset(
+            ResetOffsetsRequest request,
+            RequestContext context,
+            String action,
+            Supplier<CompletionStage<List<GroupCoordinatorClient.Reset>>> reset) {
+        Resource group = Resource.group(request.getGroup());
+        access.require(context, Operation.READ, group);
+        access.requireTopics(
+                context, Operation.READ, request.getPartitionsList().stream().map(TopicPartitions::getTopic));
+        var done = request.getDryRun()
+                ? reset.get()
+                : access.audited(context, group, action, GroupConversions.auditDetails(request), reset);
+        return done.thenApply(all -> ResetOffsetsResponse.newBuilder()
+                .addAllOffsets(all.stream().map(GroupConversions::reset).toList())
+                .build());
+    }
+
+    /** Selects the partitions of an authorized reset, and looks up their new offsets. */
+    public CompletionStage<List<GroupCoordinatorClient.Reset>> planReset(
+            ResetOffsetsRequest request, List<Long> topicIds, Map<PartitionKey, Long> before, RequestContext context) {
+        List<PartitionTarget> consumed = topicIds.stream()
+                .flatMap(id -> topics.topicWithId(id).stream())
+                .map(topic -> topics.partition(topic, 0))
+                .toList();
+        List<PartitionTarget> chosen = request.getPartitionsCount() == 0
+                ? allPartitionsOfTopics(consumed, context)
+                : targets(request.getPartitionsList());
+        return groups.planReset(chosen, before, resetTarget(request), timeout(context));
+    }
+
+    private CompletionStage<List<GroupCoordinatorClient.Reset>> reset(
+            ResetOffsetsRequest request, RequestContext context) {
+        checkGroupOrEmpty(request.getGroup());
+        GroupCoordinatorClient.ResetTarget to = resetTarget(request);
+        List<PartitionTarget> chosen = targets(request.getPartitionsList());
+        return groups.as(access.owner(context))
+                .reset(
+                        request.getGroup(),
+                        committedPartitions -> request.getPartitionsCount() == 0
+                                ? allPartitionsOfTopics(committedPartitions, context)
+                                : chosen,
+                        to,
+                        request.getDryRun(),
+                        timeout(context));
+    }
+
+    /**
+     * Returns all partitions of the given partitions' topics. A group commits only partitions from which it has read,
+     * but a reset must cover the others too. Topics that the caller may not read are omitted.
+     */
+    private List<PartitionTarget> allPartitionsOfTopics(List<PartitionTarget> partitions, RequestContext context) {
+        return targets(partitions.stream()
+                .map(PartitionTarget::topic)
+                .distinct()
+                .filter(topic -> access.allows(context, Operation.READ, Resource.topic(topic)))
+                .map(topic -> TopicPartitions.newBuilder().setTopic(topic).build())
+                .toList());
+    }
+
+    private static GroupCoordinatorClient.ResetTarget resetTarget(ResetOffsetsRequest request) {
+        OptionalLong none = OptionalLong.empty();
+        return switch (request.getToCase()) {
+            case EARLIEST -> new GroupCoordinatorClient.ResetTarget(none, PartitionReply.Offsets::logStartOffset);
+            case LATEST -> new GroupCoordinatorClient.ResetTarget(none, PartitionReply.Offsets::highWatermark);
+            case TIMESTAMP_MILLIS ->
+                new GroupCoordinatorClient.ResetTarget(
+                        OptionalLong.of(request.getTimestampMillis()),
+                        found -> found.atTimestamp().map(at -> at.offset()).orElse(found.highWatermark()));
+            case OFFSET -> {
+                check(request.getOffset() >= 0, "offset", "must not be negative");
+                yield new GroupCoordinatorClient.ResetTarget(
+                        none,
+                        range ->
+                                Math.max(range.logStartOffset(), Math.min(request.getOffset(), range.highWatermark())));
+            }
+            case TO_NOT_SET ->
+                throw new ApiError.InvalidRequest("to", "must be one of earliest, latest, timestamp_millis, offset")
+                        .asException();
+        };
+    }
+
+    // Administration.
+
+    public CompletionStage<ListGroupsResponse> listGroups(ListGroupsRequest request, RequestContext context) {
+        return list(context).thenApply(GroupConversions::list);
+    }
+
+    /** Returns the groups that the caller may describe, by coordinator. */
+    public CompletionStage<List<GroupCoordinatorClient.CoordinatorGroups>> list(RequestContext context) {
+        topics.metadata(); // throws if this broker is not ready
+        return groups.list(timeout(context)).thenApply(coordinators -> coordinators.stream()
+                .map(coordinator -> new GroupCoordinatorClient.CoordinatorGroups(
+                        coordinator.partition(),
+                        coordinator.groups().stream()
+                                .filter(group ->
+                                        access.allows(context, Operation.DESCRIBE, Resource.group(group.group())))
+                                .toList()))
+                .toList());
+    }
+
+    public CompletionStage<DescribeGroupResponse> describeGroup(DescribeGroupRequest request, RequestContext context) {
+        return describe(request.getGroup(), context)
+                .thenApply(description ->
+                        GroupConversions.description(description, groups.coordinatorPartition(request.getGroup())));
+    }
+
+    /** Describes a group. As in Kafka, the caller must also be allowed to describe its topics. */
+    public CompletionStage<GroupCoordinatorClient.Description> describe(String group, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.group(group));
+        checkGroupOrEmpty(group);
+        long timeout = timeout(context);
+        return groups.describe(group, timeout, Math.min(timeout, OFFSET_LOOKUP_TIMEOUT_MILLIS))
+                .thenApply(description -> {
+                    groupAccess.requireDescription(context, description.group());
+                    return description;
+                });
+    }
+
+    public CompletionStage<DeleteGroupResponse> deleteGroup(DeleteGroupRequest request, RequestContext context) {
+        Resource group = Resource.group(request.getGroup());
+        return access.change(
+                context, Operation.DELETE, group, "delete-group", Map.of(), () -> delete(request, context));
+    }
+
+    private CompletionStage<DeleteGroupResponse> delete(DeleteGroupRequest request, RequestContext context) {
+        checkGroupOrEmpty(request.getGroup());
+        return groups.ask(
+                        request.getGroup(),
+                        new GroupCommand.Delete(request.getGroup()),
+                        GroupReply.Done.class,
+                        timeout(context))
+                .thenApply(done -> DeleteGroupResponse.getDefaultInstance());
+    }
+
+    // Validation.
+
+    private List<PartitionTarget> targets(List<TopicPartitions> requested) {
+        ClusterMetadata metadata = topics.metadata();
+        TreeMap<PartitionKey, PartitionTarget> targets = new TreeMap<>();
+        Set<Long> expanded = new HashSet<>();
+        for (TopicPartitions one : requested) {
+            TopicMetadata topic = consumableTopic(metadata, one.getTopic(), one.getTopicId());
+            List<Integer> numbers = one.getPartitionsList();
+            if (numbers.isEmpty() && expanded.add(topic.id())) {
+                numbers = IntStream.range(0, topic.partitionCount()).boxed().toList();
+            }
+            for (int number : numbers) {
+                PartitionTarget target = topics.partition(topic, number);
+                targets.put(target.key(), target);
+            }
+        }
+        return List.copyOf(targets.values());
+    }
+
+    /**
+     * Looks up a topic that groups may consume, which excludes internal topics.
+     *
+     * @param id the expected topic id, because the topic may have been recreated; 0 accepts any
+     */
+    private static TopicMetadata consumableTopic(ClusterMetadata metadata, String name, long id) {
+        return metadata.topic(name)
+                .filter(topic -> !TopicName.isInternal(name) && (id == 0 || id == topic.id()))
+                .orElseThrow(() -> new ApiError.UnknownTopic(name).asException());
+    }
+
+    private static <T> CompletionStage<List<T>> all(List<CompletionStage<T>> stages) {
+        CompletionStage<List<T>> all = CompletableFuture.completedFuture(new ArrayList<>());
+        for (CompletionStage<T> stage : stages) {
+            all = all.thenCombine(stage, (list, one) -> {
+                list.add(one);
+                return list;
+            });
+        }
+        return all;
+    }
+
+    private long timeout(RequestContext context) {
+        return timeouts.timeoutMillis(context, TIMEOUT);
+    }
+}

@@ -1,0 +1,479 @@
+package io.millrace.api.inspection;
+
+import io.millrace.api.group.GroupApi;
+import io.millrace.api.health.HealthReport;
+import io.millrace.api.health.HealthService;
+import io.millrace.api.inspection.Views.ActiveReassignments;
+import io.millrace.api.inspection.Views.Batching;
+import io.millrace.api.inspection.Views.Broker;
+import io.millrace.api.inspection.Views.Brokers;
+import io.millrace.api.inspection.Views.Configuration;
+import io.millrace.api.inspection.Views.ControllerPage;
+import io.millrace.api.inspection.Views.Disk;
+import io.millrace.api.inspection.Views.GroupList;
+import io.millrace.api.inspection.Views.GroupMember;
+import io.millrace.api.inspection.Views.GroupPage;
+import io.millrace.api.inspection.Views.GroupPartition;
+import io.millrace.api.inspection.Views.GroupSummary;
+import io.millrace.api.inspection.Views.MetadataPage;
+import io.millrace.api.inspection.Views.Partition;
+import io.millrace.api.inspection.Views.PartitionPage;
+import io.millrace.api.inspection.Views.Topic;
+import io.millrace.api.inspection.Views.TopicDisk;
+import io.millrace.api.inspection.Views.Topics;
+import io.millrace.api.inspection.Views.Voter;
+import io.millrace.api.inspection.Views.Voters;
+import io.millrace.api.metadata.ReplicationWarnings;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.metrics.StatusExchange;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.RequestContext;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.ConfiguredValue;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.ActiveReassignment;
+import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.Leader;
+import io.millrace.node.routing.LeaderView;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.storage.DiskReport;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiPredicate;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.ToIntFunction;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The read-only operations that show operators the state of the cluster and of this broker. Most data comes from the
+ * local metadata.
+ */
+public final class InspectionApi {
+    /** The timeout for querying other brokers, so that one that is down cannot block the response. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+    private final AccessControl access;
+    private final GroupApi groups;
+    private final Sources sources;
+
+    /**
+     * The broker sources that are inspected.
+     *
+     * @param metadata supplies the metadata, even if this broker has not loaded it yet
+     * @param coordinatorPartition maps a group to its partition of {@code __groups}
+     * @param metrics supplies all metrics in the Prometheus text format
+     */
+    public record Sources(
+            Supplier<ClusterMetadata> metadata,
+            TopicLookup topics,
+            LeaderView leaders,
+            InspectionService inspection,
+            ControllerClient controllerClient,
+            ToIntFunction<String> coordinatorPartition,
+            IntPredicate alive,
+            DiskReport disk,
+            HealthService health,
+            StatusExchange statuses,
+            Supplier<String> metrics,
+            LiveSettings settings) {}
+
+    public InspectionApi(AccessControl access, GroupApi groups, Sources sources) {
+        this.access = access;
+        this.groups = groups;
+        this.sources = sources;
+    }
+
+    /** Returns this broker's metrics in the Prometheus text format. */
+    public String metrics(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        String all = sources.metrics().get();
+        return access.authorizer().isSuperUser(context.principal())
+                ? all
+                : MetricsFilter.apply(all, resource -> access.allows(context, Operation.DESCRIBE, resource));
+    }
+
+    public CompletionStage<HealthReport> health(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        return sources.health().check().thenApply(report -> report.withTopics(access.visibleTopics(context)));
+    }
+
+    /** Returns the status of all brokers that respond, without the topics and groups that the caller may not see. */
+    public CompletionStage<Views.ClusterStatus> status(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        Predicate<String> visible = access.visibleTopics(context);
+        Predicate<StatusExchange.GroupLag> visibleLag = lag ->
+                visible.test(lag.topic()) && access.allows(context, Operation.DESCRIBE, Resource.group(lag.group()));
+        return sources.statuses()
+                .collect()
+                .thenApply(all -> new Views.ClusterStatus(all.stream()
+                        .map(status -> new StatusExchange.BrokerStatus(
+                                status.health().withTopics(visible),
+                                status.traffic(),
+                                status.lags().stream().filter(visibleLag).toList()))
+                        .toList()));
+    }
+
+    public Configuration configuration(RequestContext context) {
+        access.require(context, Operation.DESCRIBE_CONFIGS, Resource.CLUSTER);
+        BrokerSettings now = sources.settings().get();
+        return new Configuration(now.brokerId(), ConfiguredValue.allOf(now.akka()));
+    }
+
+    public Brokers brokers(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        ClusterMetadata metadata = metadata();
+        return new Brokers(
+                metadata.clusterId(),
+                sources.settings().get().brokerId(),
+                metadata.controllerId(),
+                metadata.brokers().values().stream()
+                        .map(b -> new Broker(
+                                b.brokerId(),
+                                b.client().toString(),
+                                b.listeners().stream()
+                                        .map(one -> new Views.Listener(
+                                                one.name(), one.address().toString(), one.securityProtocol()))
+                                        .toList(),
+                                b.http().toString(),
+                                b.rack(),
+                                sources.alive().test(b.brokerId()),
+                                metadata.stateOf(b.brokerId()),
+                                Math.round(100 * b.capacity()),
+                                metadata.replicasOn(b.brokerId())))
+                        .toList());
+    }
+
+    public Voters voters(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        return new Voters(
+                metadata().quorum().roles().entrySet().stream()
+                        .map(role -> new Voter(
+                                role.getKey(), role.getValue(), sources.alive().test(role.getKey())))
+                        .toList(),
+                sources.settings().get().reassignments().quorumSize());
+    }
+
+    public Disk disk(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        DiskReport.State state = sources.disk().state();
+        return new Disk(
+                state.space(),
+                state.freeBytes(),
+                sources.settings().get().diskReserve().bytes());
+    }
+
+    public Topics topics(RequestContext context) {
+        return new Topics(metadata().topics().values().stream()
+                .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
+                .map(this::toResponse)
+                .toList());
+    }
+
+    public Topic topic(String name, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(name));
+        return toResponse(find(name));
+    }
+
+    public CompletionStage<GroupList> groups(RequestContext context) {
+        return groups.list(context.withTimeoutMillis(TIMEOUT.toMillis()))
+                .thenApply(coordinators -> new GroupList(coordinators.stream()
+                        .flatMap(coordinator -> coordinator.groups().stream()
+                                .map(group -> new GroupSummary(
+                                        group.group(),
+                                        group.state(),
+                                        group.protocol(),
+                                        group.members(),
+                                        coordinator.partition())))
+                        .sorted(Comparator.comparing(GroupSummary::group))
+                        .toList()));
+    }
+
+    public CompletionStage<GroupPage> group(String name, RequestContext context) {
+        return groups.describe(name, context.withTimeoutMillis(TIMEOUT.toMillis()))
+                .thenApply(description ->
+                        toResponse(description, sources.coordinatorPartition().applyAsInt(name)));
+    }
+
+    private static GroupPage toResponse(GroupCoordinatorClient.Description description, int coordinatorPartition) {
+        GroupReply.Described group = description.group();
+        List<GroupMember> members = new ArrayList<>();
+        group.members()
+                .forEach((id, member) -> members.add(new GroupMember(
+                        id,
+                        member.epoch(),
+                        member.settings(),
+                        toResponse(member.ownedSince().keySet(), group.topicNames()),
+                        toResponse(member.revokingSince().keySet(), group.topicNames()),
+                        member.temporarilyLeft())));
+        List<GroupPartition> partitions = description.partitions().stream()
+                .map(partition -> new GroupPartition(
+                        partition.topic(),
+                        partition.partition().partition(),
+                        partition.owner(),
+                        partition.committed().map(OffsetAndMetadata::offset),
+                        partition.committed().map(OffsetAndMetadata::metadata),
+                        partition.range().map(GroupCoordinatorClient.OffsetRange::earliest),
+                        partition.range().map(GroupCoordinatorClient.OffsetRange::latest),
+                        partition.lag()))
+                .toList();
+        return new GroupPage(
+                group.group(),
+                group.state(),
+                group.protocol(),
+                group.epoch(),
+                group.assignor(),
+                coordinatorPartition,
+                members,
+                partitions);
+    }
+
+    private static List<String> toResponse(Collection<PartitionKey> partitions, SortedMap<Long, String> names) {
+        return partitions.stream()
+                .map(partition -> names.getOrDefault(partition.topicId(), "") + "-" + partition.partition())
+                .toList();
+    }
+
+    public CompletionStage<ControllerPage> controller(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        ClusterMetadata metadata = sources.metadata().get();
+        return sources.controllerClient()
+                .describeController(TIMEOUT)
+                .thenApply(description -> new ControllerPage(
+                        metadata.controllerEpoch(),
+                        metadata.controllerId(),
+                        ActiveReassignments.of(ActiveReassignment.all(metadata, sources.leaders()).stream()
+                                .filter(move -> access.visibleTopics(context).test(move.topic()))
+                                .toList()),
+                        access.allows(context, Operation.ALTER, Resource.CLUSTER)
+                                ? description
+                                : withoutFreeText(description)));
+    }
+
+    /** Removes the texts that can name any topic or user. A caller that may alter the ACLs could see those anyway. */
+    private static ControllerReply.Description withoutFreeText(ControllerReply.Description all) {
+        return new ControllerReply.Description(
+                all.brokerId(),
+                all.phase(),
+                all.epoch(),
+                all.since(),
+                all.waiting(),
+                all.offlinePartitions(),
+                all.underReplicated(),
+                "",
+                "",
+                List.of());
+    }
+
+    /**
+     * Returns the status of the metadata group. This needs no consensus, so it also works when that group has no
+     * quorum.
+     */
+    public CompletionStage<MetadataPage> metadataGroup(RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        return inspect(metadata().brokers().keySet(), MetadataReplica::idOn).thenApply(replicas -> {
+            Optional<PartitionStatus> leader = leaderOf(replicas);
+            Optional<PartitionStatus> best = leader.or(() -> mostAdvanced(replicas));
+            return new MetadataPage(
+                    broker(leader),
+                    best.map(PartitionStatus::term),
+                    best.map(PartitionStatus::commitIndex),
+                    best.map(PartitionStatus::peers).orElse(List.of()),
+                    replicas);
+        });
+    }
+
+    public CompletionStage<PartitionPage> partition(String name, int number, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(name));
+        TopicMetadata topic = find(name);
+        if (!topic.hasPartition(number)) {
+            throw new ApiError.UnknownPartition(name, number, topic.partitionCount()).asException();
+        }
+        return inspect(topic, number);
+    }
+
+    private CompletionStage<PartitionPage> inspect(TopicMetadata topic, int number) {
+        return inspect(replicaBrokers(topic, number), broker -> new ReplicaId(topic.name(), topic.id(), number, broker))
+                .thenApply(replicas -> page(topic, number, replicas));
+    }
+
+    /** Returns the brokers of the current and the target replicas. */
+    private static List<Integer> replicaBrokers(TopicMetadata topic, int number) {
+        return Stream.concat(topic.replicas(number).stream(), topic.targetReplicas(number).stream())
+                .distinct()
+                .toList();
+    }
+
+    public CompletionStage<TopicDisk> diskOf(String name, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.topic(name));
+        TopicMetadata topic = find(name);
+        List<ReplicaId> replicas = new ArrayList<>();
+        for (int number = 0; number < topic.partitionCount(); number++) {
+            for (int broker : replicaBrokers(topic, number)) {
+                replicas.add(new ReplicaId(name, topic.id(), number, broker));
+            }
+        }
+        return sources.inspection()
+                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
+                .thenApply(statuses -> {
+                    List<PartitionStatus> responses =
+                            statuses.values().stream().flatMap(Optional::stream).toList();
+                    SortedMap<Integer, Long> byBroker = new TreeMap<>();
+                    responses.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
+                    long bytes = responses.stream()
+                            .mapToLong(PartitionStatus::sizeBytes)
+                            .sum();
+                    return new TopicDisk(name, bytes, byBroker, replicas.size() - responses.size());
+                });
+    }
+
+    /**
+     * The contents of this broker's data directory.
+     *
+     * @param freeBytes negative if it is not known yet
+     * @param replicas the replicas that responded, ordered by topic and partition
+     */
+    public record LocalReplicas(Path directory, long totalBytes, long freeBytes, List<LocalReplica> replicas) {}
+
+    /**
+     * A replica on this broker.
+     *
+     * @param offsetLag the number of committed offsets that it lacks
+     */
+    public record LocalReplica(String topic, int partition, long sizeBytes, long offsetLag) {
+        static LocalReplica of(PartitionStatus status) {
+            long lag = Math.max(0, status.highWatermark() - status.logEndOffset());
+            return new LocalReplica(status.topic(), status.partition(), status.sizeBytes(), lag);
+        }
+    }
+
+    /** Returns this broker's replicas of the selected partitions, without the topics that the caller may not see. */
+    public CompletionStage<LocalReplicas> localReplicas(BiPredicate<String, Integer> selected, RequestContext context) {
+        access.require(context, Operation.DESCRIBE, Resource.CLUSTER);
+        BrokerSettings settings = sources.settings().get();
+        int broker = settings.brokerId();
+        List<ReplicaId> replicas = metadata().topics().values().stream()
+                .filter(topic -> access.visibleTopics(context).test(topic.name()))
+                .flatMap(topic -> IntStream.range(0, topic.partitionCount())
+                        .filter(number -> topic.hasReplicaOn(broker, number) && selected.test(topic.name(), number))
+                        .mapToObj(number -> new ReplicaId(topic.name(), topic.id(), number, broker)))
+                .toList();
+        return sources.inspection()
+                .inspectForClient(replicas.size(), () -> replicas, TIMEOUT)
+                .thenApply(statuses -> new LocalReplicas(
+                        settings.dataDir().toAbsolutePath(),
+                        settings.dataDir().toFile().getTotalSpace(),
+                        sources.disk().state().freeBytes(),
+                        replicas.stream()
+                                .flatMap(replica -> statuses.getOrDefault(replica, Optional.empty()).stream())
+                                .map(LocalReplica::of)
+                                .toList()));
+    }
+
+    private CompletionStage<SortedMap<Integer, Optional<PartitionStatus>>> inspect(
+            Collection<Integer> brokers, IntFunction<ReplicaId> replicaOn) {
+        List<ReplicaId> request = brokers.stream().map(replicaOn::apply).toList();
+        return sources.inspection()
+                .inspectForClient(request.size(), () -> request, TIMEOUT)
+                .thenApply(statuses -> {
+                    SortedMap<Integer, Optional<PartitionStatus>> byBroker = new TreeMap<>();
+                    statuses.forEach((replica, status) -> byBroker.put(replica.brokerId(), status));
+                    return byBroker;
+                });
+    }
+
+    /** Returns the leader. If two replicas claim to lead, the one with the higher term wins. */
+    private static Optional<PartitionStatus> leaderOf(SortedMap<Integer, Optional<PartitionStatus>> replicas) {
+        return replicas.values().stream()
+                .flatMap(Optional::stream)
+                .filter(status -> status.role().equals("LEADER"))
+                .max(Comparator.comparingLong(PartitionStatus::term));
+    }
+
+    /** Returns the replica with the highest commit index, which is the best source while there is no leader. */
+    private static Optional<PartitionStatus> mostAdvanced(SortedMap<Integer, Optional<PartitionStatus>> replicas) {
+        return replicas.values().stream()
+                .flatMap(Optional::stream)
+                .max(Comparator.comparingLong(PartitionStatus::commitIndex));
+    }
+
+    private static OptionalInt broker(Optional<PartitionStatus> replica) {
+        return replica.map(status -> OptionalInt.of(status.brokerId())).orElse(OptionalInt.empty());
+    }
+
+    private static PartitionPage page(
+            TopicMetadata topic, int number, SortedMap<Integer, Optional<PartitionStatus>> replicas) {
+        Optional<PartitionStatus> leader = leaderOf(replicas);
+        Optional<PartitionStatus> best = leader.or(() -> mostAdvanced(replicas));
+        return new PartitionPage(
+                topic.name(),
+                topic.id(),
+                number,
+                broker(leader),
+                best.map(PartitionStatus::role),
+                best.map(PartitionStatus::term),
+                best.map(PartitionStatus::commitIndex),
+                best.map(PartitionStatus::logStartOffset),
+                best.map(PartitionStatus::logEndOffset),
+                best.map(PartitionStatus::highWatermark),
+                TopicSettings.of(topic.settings()).toMap(),
+                best.map(PartitionStatus::proposed).flatMap(Batching::of),
+                best.map(PartitionStatus::peers).orElse(List.of()),
+                replicas);
+    }
+
+    private Topic toResponse(TopicMetadata topic) {
+        List<Partition> partitions = new ArrayList<>();
+        for (int number = 0; number < topic.partitionCount(); number++) {
+            Optional<Leader> leader = sources.leaders().leaderOf(new PartitionKey(topic.id(), number));
+            partitions.add(new Partition(
+                    number,
+                    topic.replicas(number),
+                    topic.target(number),
+                    leader.map(Leader::broker).orElse(OptionalInt.empty()),
+                    leader.map(Leader::term).orElse(0L)));
+        }
+        return new Topic(
+                topic.name(),
+                topic.id(),
+                topic.uuid(),
+                topic.effectiveReplicationFactor(),
+                TopicSettings.of(topic.settings()).toMap(),
+                partitions,
+                ReplicationWarnings.of(topic));
+    }
+
+    private TopicMetadata find(String name) {
+        return sources.topics().topic(name);
+    }
+
+    private ClusterMetadata metadata() {
+        return sources.topics().metadata();
+    }
+}

@@ -1,0 +1,162 @@
+package io.millrace.api.produce;
+
+import io.millrace.api.memory.RequestMemoryPool;
+import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.api.request.RequestContext;
+import io.millrace.coordinator.transaction.state.ProducerIdentity;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.PartitionCall;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.node.routing.PartitionRequest;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.PartitionReply;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+
+/** The writes of one client call. It keeps them within the connection's request and response memory. Thread-safe. */
+public final class WriteContext {
+    private static final long DECOMPRESSED_BYTES_MAX = 128 << 20;
+
+    private final AtomicLong decompressedBytes = new AtomicLong();
+    private final RequestContext caller;
+    private final PartitionGateway gateway;
+    private final RequestMemoryPool pending;
+    private final ResponseMemoryPool.Account responseMemory;
+    private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
+    private final SequenceGaps sequenceGaps = new SequenceGaps();
+    private final TransactionNumbers transactionNumbers;
+
+    /**
+     * Creates a context.
+     *
+     * @param pending accounts for records until their partition has responded
+     */
+    WriteContext(
+            RequestContext caller,
+            PartitionGateway gateway,
+            RequestMemoryPool pending,
+            ResponseMemoryPool.Account responseMemory) {
+        this.caller = caller;
+        this.gateway = gateway;
+        this.pending = pending;
+        this.responseMemory = responseMemory;
+        this.transactionNumbers = new TransactionNumbers(gateway::nowMillis);
+    }
+
+    RequestContext caller() {
+        return caller;
+    }
+
+    /** Starts a Kafka request, whose partitions share one limit on decompression. */
+    public void startRequest() {
+        decompressedBytes.set(0);
+    }
+
+    void onDecompressed(int bytes) {
+        decompressedBytes.addAndGet(bytes);
+    }
+
+    /** Throws a retriable error at the limit, so that the client sends the remaining partitions again. */
+    void checkDecompressed() {
+        if (decompressedBytes.get() >= DECOMPRESSED_BYTES_MAX) {
+            throw new ApiError.Overloaded("the request has too many bytes to decompress", DECOMPRESSED_BYTES_MAX)
+                    .asException();
+        }
+    }
+
+    /** Records that the listener has refused a batch itself, with an error that its producer retries. */
+    public void onBatchRefused() {
+        sequenceGaps.onUntrackedFailure();
+    }
+
+    SequenceGaps sequenceGaps() {
+        return sequenceGaps;
+    }
+
+    boolean isClosed() {
+        return responseMemory.isClosed();
+    }
+
+    /** Creates a reservation for one response. */
+    ResponseMemoryPool.Reservation newReservation() {
+        return responseMemory.newReservation();
+    }
+
+    /**
+     * Sends a produce request to its partition.
+     *
+     * @throws io.millrace.node.error.ApiException OVERLOADED if the connection has too many bytes in flight
+     */
+    CompletionStage<PartitionReply> send(
+            PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis) {
+        return send(target, produce, deadlineMillis, OptionalInt.empty());
+    }
+
+    /** Sends a produce request that only the given broker may serve, if there is one. */
+    CompletionStage<PartitionReply> send(
+            PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis, OptionalInt requiredLeader) {
+        int bytes = produce.sizeBytes();
+        pending.reserve(responseMemory.connection(), bytes);
+        return dispatch(target, produce, deadlineMillis, requiredLeader)
+                .whenComplete((reply, thrown) -> pending.release(responseMemory.connection(), bytes));
+    }
+
+    /**
+     * Sends a transactional produce request once its transaction number is known. The records count against the
+     * connection's and the broker's limits while they wait.
+     *
+     * @param coordinator requests the number from the coordinator
+     */
+    CompletionStage<PartitionReply> sendInTransaction(
+            PartitionTarget target,
+            PartitionRequest.Produce produce,
+            long deadlineMillis,
+            OptionalInt requiredLeader,
+            TransactionalWrite transaction,
+            ProducerIdentity producer,
+            Supplier<CompletionStage<Long>> coordinator) {
+        int bytes = produce.sizeBytes();
+        Runnable stopWaiting = gateway.hold(bytes);
+        try {
+            pending.reserve(responseMemory.connection(), bytes);
+        } catch (ApiException full) {
+            stopWaiting.run();
+            throw full;
+        }
+        return transactionNumbers
+                .write(new TransactionNumbers.Key(transaction, target.key()), producer, coordinator, number -> {
+                    stopWaiting.run();
+                    if (isClosed()) {
+                        throw new CancellationException("the call has ended");
+                    }
+                    PartitionRequest.Produce numbered = new PartitionRequest.Produce(
+                                    produce.batches(), produce.recordCount(), Payload.EMPTY, number)
+                            .with(produce.sequencePolicy());
+                    return dispatch(target, numbered, deadlineMillis, requiredLeader);
+                })
+                .whenComplete((reply, thrown) -> {
+                    stopWaiting.run();
+                    pending.release(responseMemory.connection(), bytes);
+                });
+    }
+
+    private CompletionStage<PartitionReply> dispatch(
+            PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis, OptionalInt requiredLeader) {
+        PartitionCall call = gateway.send(target, produce, deadlineMillis, requiredLeader);
+        inFlight.add(call);
+        return call.response().whenComplete((reply, thrown) -> inFlight.remove(call));
+    }
+
+    /** Releases the memory and cancels all requests in flight, because the call has ended. */
+    public void close() {
+        responseMemory.close();
+        Set.copyOf(inFlight).forEach(PartitionCall::cancel);
+    }
+}

@@ -1,0 +1,5 @@
+/** The operations that manage routes. */
+@NullMarked
+package io.millrace.api.route;
+
+import org.jspecify.annotations.NullMarked;

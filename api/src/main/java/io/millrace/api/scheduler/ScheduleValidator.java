@@ -1,0 +1,148 @@
+package io.millrace.api.scheduler;
+
+import static io.millrace.api.group.GroupRequestValidator.check;
+
+import com.google.protobuf.MessageLite;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.produce.RecordRules;
+import io.millrace.api.produce.TopicSettingsCache;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.coordinator.scheduler.SchedulerClient;
+import io.millrace.coordinator.scheduler.state.IndexEntry;
+import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordLimits;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.DelayedMessage;
+import io.millrace.protocol.v1.PrepareMessageRequest;
+import io.millrace.protocol.v1.Record;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntSupplier;
+import java.util.zip.CRC32C;
+
+/** The validation of new scheduled messages, with the rules of a produce request. The coordinator checks the times. */
+public final class ScheduleValidator {
+    private static final int MESSAGES_MAX = 1_000;
+    private static final int REQUEST_ID_LENGTH_MAX = 64;
+    private static final int CHECK_INTERVAL_MILLIS_DEFAULT = 30_000;
+    private static final int CHECK_INTERVAL_MILLIS_MIN = 100;
+    private static final int CHECK_INTERVAL_MILLIS_MAX = 24 * 60 * 60 * 1_000;
+
+    private final TopicLookup topics;
+    private final IntSupplier messageBytesMax;
+    private final int requestBytesMax;
+    private final TopicSettingsCache parsedSettings = new TopicSettingsCache();
+
+    public ScheduleValidator(TopicLookup topics, IntSupplier messageBytesMax, int requestBytesMax) {
+        this.topics = topics;
+        this.messageBytesMax = messageBytesMax;
+        this.requestBytesMax = requestBytesMax;
+    }
+
+    List<SchedulerClient.Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
+        TopicSettings settings = parsedSettings.of(topic);
+        int bytesMax = settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
+        return validate(topic, settings, messages, bytesMax, RecordLimits.HEADERS_MAX);
+    }
+
+    /** Ignores the limits and the topic's rules, which may have changed since the message was accepted. */
+    SchedulerClient.Submission validateRestored(TopicMetadata topic, DelayedMessage message) {
+        return validate(topic, TopicSettings.of(Map.of()), List.of(message), requestBytesMax, Integer.MAX_VALUE)
+                .get(0);
+    }
+
+    private List<SchedulerClient.Submission> validate(
+            TopicMetadata topic, TopicSettings settings, List<DelayedMessage> messages, int bytesMax, int headersMax) {
+        check(!topic.hasInternalName(), "topic", "clients cannot write to internal topics");
+        checkRange("the number of messages", messages.size(), 1, MESSAGES_MAX);
+        long totalBytes = messages.stream()
+                .mapToLong(message -> message.getRecord().getSerializedSize())
+                .sum();
+        if (totalBytes > requestBytesMax) {
+            throw new ApiError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
+        }
+        int keylessPartition = ThreadLocalRandom.current().nextInt(topic.partitionCount());
+        List<SchedulerClient.Submission> valid = new ArrayList<>();
+        for (DelayedMessage message : messages) {
+            boolean relative = message.hasDelayMillis();
+            check(relative || message.hasDeliverAtMillis(), "messages", "each needs delay_millis or deliver_at_millis");
+            check(message.hasRecord(), "record", "is required");
+            int headerCount = message.getRecord().getHeadersCount();
+            RecordRules.checkHeaderCount(headerCount, headersMax).ifPresent(error -> {
+                throw error.asException();
+            });
+            StoredRecord record = stored(message.getRecord());
+            Bytes key = record.key();
+            check(
+                    key != null || !settings.isCompacted(),
+                    "record.key",
+                    "is required, because the topic's cleanup.policy includes compact");
+            long sizeBytes = RecordBatchBuilder.sizeOfBatchOf(key, record.value(), record.headers());
+            if (sizeBytes > bytesMax) {
+                throw new ApiError.MessageTooLarge("record " + valid.size(), sizeBytes, bytesMax).asException();
+            }
+            int partition = key == null ? keylessPartition : KeyPartitioner.forKey(key, topic.partitionCount());
+            if (message.hasPartition()) {
+                partition = topics.partition(topic, message.getPartition()).partition();
+            }
+            long millis = relative ? message.getDelayMillis() : message.getDeliverAtMillis();
+            int chargedBytes = (int) sizeBytes + RecordLimits.headerOverheadBytes(headerCount);
+            valid.add(new SchedulerClient.Submission(record, chargedBytes, partition, relative, millis, 0));
+        }
+        return valid;
+    }
+
+    static IndexEntry.Half half(PrepareMessageRequest request) {
+        int nameLengthMax = TopicName.LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
+        check(
+                request.getTopic().length() <= nameLengthMax,
+                "topic",
+                "must have at most " + nameLengthMax + " characters, so that it can have a dead-letter topic");
+        int intervalMillis = request.getCheckIntervalMillis() == 0
+                ? CHECK_INTERVAL_MILLIS_DEFAULT
+                : request.getCheckIntervalMillis();
+        checkRange(
+                "check_interval_millis",
+                Integer.toUnsignedLong(intervalMillis),
+                CHECK_INTERVAL_MILLIS_MIN,
+                CHECK_INTERVAL_MILLIS_MAX);
+        return new IndexEntry.Half(request.getProducerGroup(), intervalMillis, 0);
+    }
+
+    /** Returns the identity of a request. It covers the content, so that a reused id cannot discard other messages. */
+    static UUID requestKey(TopicMetadata topic, String requestId, MessageLite request) {
+        checkRange("the length of request_id", requestId.length(), 0, REQUEST_ID_LENGTH_MAX);
+        if (requestId.isEmpty()) {
+            return UUID.randomUUID();
+        }
+        CRC32C content = new CRC32C();
+        content.update(request.toByteArray());
+        return UUID.nameUUIDFromBytes(
+                (topic.id() + "/" + content.getValue() + "/" + requestId).getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static StoredRecord stored(Record record) {
+        return new StoredRecord(
+                0,
+                RecordBatch.NO_TIMESTAMP,
+                record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null,
+                record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null,
+                RecordRules.headersOf(record));
+    }
+
+    static void checkRange(String field, long value, long min, long max) {
+        check(value >= min && value <= max, field, value + " is not between " + min + " and " + max);
+    }
+}

@@ -1,0 +1,337 @@
+package io.millrace.api.scheduler;
+
+import io.millrace.api.group.GroupRequestValidator;
+import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.scheduler.ScheduledId;
+import io.millrace.coordinator.scheduler.SchedulerClient;
+import io.millrace.coordinator.scheduler.state.IndexEntry;
+import io.millrace.coordinator.scheduler.state.MessageStatus;
+import io.millrace.coordinator.scheduler.state.SchedulerCommand;
+import io.millrace.coordinator.scheduler.state.SchedulerReply;
+import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.security.quota.Quotas;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.CancelScheduledMessageRequest;
+import io.millrace.protocol.v1.CommitMessageRequest;
+import io.millrace.protocol.v1.DelayedMessage;
+import io.millrace.protocol.v1.DescribeScheduledMessageRequest;
+import io.millrace.protocol.v1.ImportStateResponse;
+import io.millrace.protocol.v1.ListScheduledMessagesRequest;
+import io.millrace.protocol.v1.ListScheduledMessagesResponse;
+import io.millrace.protocol.v1.PollMessageChecksRequest;
+import io.millrace.protocol.v1.PollMessageChecksResponse;
+import io.millrace.protocol.v1.PrepareMessageRequest;
+import io.millrace.protocol.v1.Record;
+import io.millrace.protocol.v1.ScheduleMessagesRequest;
+import io.millrace.protocol.v1.ScheduleMessagesResponse;
+import io.millrace.protocol.v1.ScheduledBackup;
+import io.millrace.protocol.v1.ScheduledMessage;
+import io.millrace.protocol.v1.ScheduledState;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import java.util.stream.Collectors;
+
+/** The operations of SchedulerService, which {@code scheduler.proto} documents with their errors. Thread-safe. */
+public final class SchedulerApi {
+    private static final int PAGE_SIZE_DEFAULT = 100;
+    private static final int PAGE_SIZE_MAX = 1_000;
+
+    /** Long enough to start the producers before five unanswered checks make a half message a dead letter. */
+    private static final int RESTORED_CHECK_INTERVAL_MILLIS = 5 * 60_000;
+
+    /** Leaves enough ids below the limit of 18 digits. */
+    private static final long RESTORED_ID_MAX = 1L << 59;
+
+    private final AccessControl access;
+    private final Quotas quotas;
+    private final TopicLookup topics;
+    private final ScheduleValidator validator;
+    private final SchedulerClient schedulers;
+    private final RequestTimeouts timeouts;
+
+    /** @param quotas are charged when a message is stored, not when it is delivered */
+    public SchedulerApi(
+            AccessControl access,
+            Quotas quotas,
+            TopicLookup topics,
+            ScheduleValidator validator,
+            SchedulerClient schedulers,
+            RequestTimeouts timeouts) {
+        this.access = access;
+        this.quotas = quotas;
+        this.topics = topics;
+        this.validator = validator;
+        this.schedulers = schedulers;
+        this.timeouts = timeouts;
+    }
+
+    public CompletionStage<ScheduleMessagesResponse> scheduleMessages(
+            ScheduleMessagesRequest request, RequestContext caller) {
+        TopicMetadata topic = authorized(caller, Operation.WRITE, request.getTopic());
+        List<SchedulerClient.Submission> messages = validator.validate(topic, request.getMessagesList());
+        UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
+        quotas.produce().require(caller.principal(), request.getSerializedSize());
+        return schedulers
+                .store(topic, key, messages, Optional.empty(), access.owner(caller), timeouts.timeoutMillis(caller))
+                .thenApply(stored -> {
+                    ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
+                    long id = stored.firstId();
+                    for (SchedulerClient.Submission message : messages) {
+                        response.addReceiptsBuilder()
+                                .setId(new ScheduledId(topic.name(), id++).toString())
+                                .setDeliverAtMillis(
+                                        message.millis() + (message.relative() ? stored.acceptedMillis() : 0));
+                    }
+                    return response.build();
+                });
+    }
+
+    public CompletionStage<ScheduledMessage> prepareMessage(PrepareMessageRequest request, RequestContext caller) {
+        TopicMetadata topic = authorizedProducer(caller, request.getTopic(), request.getProducerGroup());
+        IndexEntry.Half half = ScheduleValidator.half(request);
+        DelayedMessage.Builder message = DelayedMessage.newBuilder().setDelayMillis(half.checkIntervalMillis());
+        if (request.hasRecord()) {
+            message.setRecord(request.getRecord());
+        }
+        if (request.hasPartition()) {
+            message.setPartition(request.getPartition());
+        }
+        List<SchedulerClient.Submission> messages = validator.validate(topic, List.of(message.build()));
+        UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
+        quotas.produce().require(caller.principal(), request.getSerializedSize());
+        // The message is looked up, because a check may have decided it if this request is a retry.
+        return schedulers
+                .store(topic, key, messages, Optional.of(half), access.owner(caller), timeouts.timeoutMillis(caller))
+                .thenCompose(stored -> call(topic, stored.firstId(), SchedulerCommand.Describe::new, caller))
+                .thenApply(entry -> message(topic, entry).build());
+    }
+
+    public CompletionStage<ScheduledMessage> commitMessage(CommitMessageRequest request, RequestContext caller) {
+        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Commit::new, caller);
+    }
+
+    public CompletionStage<ScheduledMessage> cancelScheduledMessage(
+            CancelScheduledMessageRequest request, RequestContext caller) {
+        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Cancel::new, caller);
+    }
+
+    /** Describes a message without its record. */
+    public CompletionStage<ScheduledMessage> describe(String id, RequestContext caller) {
+        return byId(id, Operation.DESCRIBE, SchedulerCommand.Describe::new, caller);
+    }
+
+    /** @param account is charged for the record until the caller closes it */
+    public CompletionStage<ScheduledMessage> describeScheduledMessage(
+            DescribeScheduledMessageRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
+        if (!request.getIncludeRecord()) {
+            return describe(request.getId(), caller);
+        }
+        ScheduledId id = authorizedId(caller, Operation.READ, request.getId());
+        TopicMetadata topic = topics.topic(id.topic());
+        return call(topic, id.number(), SchedulerCommand.Describe::new, caller)
+                .thenCompose(entry -> {
+                    quotas.fetch().require(caller.principal(), entry.sizeBytes());
+                    return withRecords(topic, List.of(entry), account);
+                })
+                .thenApply(messages -> messages.get(0));
+    }
+
+    public CompletionStage<ListScheduledMessagesResponse> listScheduledMessages(
+            ListScheduledMessagesRequest request, RequestContext caller) {
+        TopicMetadata topic = authorized(caller, Operation.DESCRIBE, request.getTopic());
+        ScheduleValidator.checkRange("page_size", request.getPageSize(), 0, PAGE_SIZE_MAX);
+        int pageSize = request.getPageSize() == 0 ? PAGE_SIZE_DEFAULT : request.getPageSize();
+        String token = request.getPageToken();
+        long afterId =
+                token.isEmpty() ? 0 : ScheduledId.parse("page_token", token).number();
+        SchedulerCommand command = new SchedulerCommand.ListMessages(topic.id(), afterId, pageSize + 1);
+        return schedulers.find(topic, command, timeouts.timeoutMillis(caller)).thenApply(found -> {
+            var response = ListScheduledMessagesResponse.newBuilder().setTotal(found.total());
+            found.entries().stream().limit(pageSize).forEach(entry -> response.addMessages(message(topic, entry)));
+            if (found.entries().size() > pageSize) {
+                response.setNextPageToken(response.getMessages(pageSize - 1).getId());
+            }
+            return response.build();
+        });
+    }
+
+    /** @param account is charged for the records; once it is closed, the checks are left to the other members */
+    public CompletionStage<PollMessageChecksResponse> pollMessageChecks(
+            PollMessageChecksRequest request, RequestContext caller, ResponseMemoryPool.Account account) {
+        String group = request.getProducerGroup();
+        TopicMetadata topic = authorizedProducer(caller, request.getTopic(), group);
+        long waitMillis =
+                Math.min(Integer.toUnsignedLong(request.getMaxWaitMillis()), SchedulerStateMachine.WAIT_MILLIS_MAX);
+        return schedulers
+                .awaitChecks(topic, group, access.owner(caller), waitMillis, timeouts.timeoutMillis(caller, waitMillis))
+                .thenCompose(ended -> account.isClosed()
+                        ? CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0))
+                        : schedulers.find(
+                                topic,
+                                new SchedulerCommand.TakeChecks(topic.id(), group),
+                                timeouts.timeoutMillis(caller)))
+                .thenCompose(found -> {
+                    authorizedProducer(caller, topic.name(), group); // the rights may have ended during the wait
+                    return withRecords(topic, found.entries(), account);
+                })
+                .thenApply(messages -> PollMessageChecksResponse.newBuilder()
+                        .addAllMessages(messages.stream()
+                                .filter(ScheduledMessage::hasRecord)
+                                .toList())
+                        .build());
+    }
+
+    /** Implements {@code BackupService.ImportScheduledMessages}. */
+    public CompletionStage<ImportStateResponse> importScheduledMessages(
+            ScheduledBackup request, RequestContext caller) {
+        Map<String, ?> details = Map.of("topic", request.getTopic(), "messages", request.getMessagesCount());
+        return access.asSuperUser(caller, "import-scheduled", details, () -> {
+            TopicMetadata topic = topics.topic(request.getTopic());
+            ScheduleValidator.checkRange("the number of messages", request.getMessagesCount(), 0, PAGE_SIZE_MAX);
+            CompletionStage<?> done = request.getMessagesCount() == 0
+                    ? schedulers.skipIds(topic, timeouts.timeoutMillis(caller))
+                    : CompletableFuture.completedFuture(request);
+            var byGroup = request.getMessagesList().stream()
+                    .collect(Collectors.groupingBy(it -> isDelivering(it) ? "" : it.getProducerGroup()));
+            for (var part : byGroup.entrySet()) {
+                done = done.thenCompose(previous -> restore(topic, part.getKey(), part.getValue(), caller));
+            }
+            return done.thenApply(stored -> ImportStateResponse.getDefaultInstance());
+        });
+    }
+
+    private static boolean isDelivering(ScheduledMessage message) {
+        return message.getState() == ScheduledState.SCHEDULED_STATE_DELIVERING;
+    }
+
+    /** @param group the producer group that must decide the messages, or empty if they only wait for their time */
+    private CompletionStage<SchedulerReply.Stored> restore(
+            TopicMetadata topic, String group, List<ScheduledMessage> messages, RequestContext caller) {
+        Optional<IndexEntry.Half> half = Optional.empty();
+        if (!group.isEmpty()) {
+            GroupRequestValidator.checkName("producer_group", group);
+            half = Optional.of(new IndexEntry.Half(group, RESTORED_CHECK_INTERVAL_MILLIS, 0));
+        }
+        Map<Long, SchedulerClient.Submission> byId = new TreeMap<>();
+        for (ScheduledMessage message : messages) {
+            long id = ScheduledId.parse("id", message.getId()).number();
+            ScheduleValidator.checkRange("id", id, 1, RESTORED_ID_MAX);
+            var delayed = DelayedMessage.newBuilder()
+                    .setRecord(message.getRecord())
+                    .setPartition(message.getPartition())
+                    .setDeliverAtMillis(message.getDeliverAtMillis());
+            byId.put(id, validator.validateRestored(topic, delayed.build()).restoredAs(id));
+        }
+        UUID key = ScheduleValidator.requestKey(
+                topic, "import-" + byId.keySet().iterator().next(), messages.get(0));
+        return schedulers.store(
+                topic, key, List.copyOf(byId.values()), half, Owner.NONE, timeouts.timeoutMillis(caller));
+    }
+
+    private TopicMetadata authorized(RequestContext caller, Operation operation, String topic) {
+        access.require(caller, operation, Resource.topic(topic));
+        return topics.topic(topic);
+    }
+
+    private ScheduledId authorizedId(RequestContext caller, Operation operation, String text) {
+        access.require(caller, operation, Resource.topic(ScheduledId.topicOf(text)));
+        return ScheduledId.parse("id", text);
+    }
+
+    private TopicMetadata authorizedProducer(RequestContext caller, String topic, String group) {
+        access.require(caller, Operation.READ, Resource.group(group));
+        GroupRequestValidator.checkName("producer_group", group);
+        return authorized(caller, Operation.WRITE, topic);
+    }
+
+    private CompletionStage<ScheduledMessage> byId(
+            String text, Operation operation, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
+        ScheduledId id = authorizedId(caller, operation, text);
+        TopicMetadata topic = topics.topic(id.topic());
+        return call(topic, id.number(), command, caller)
+                .thenApply(entry -> message(topic, entry).build());
+    }
+
+    /** @param command creates the command from the ids of the topic and the message */
+    private CompletionStage<IndexEntry> call(
+            TopicMetadata topic, long id, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
+        return schedulers
+                .find(topic, command.apply(topic.id(), id), timeouts.timeoutMillis(caller))
+                .thenApply(found -> {
+                    if (found.entries().isEmpty()) {
+                        throw new ApiError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString())
+                                .asException();
+                    }
+                    return found.entries().get(0);
+                });
+    }
+
+    private CompletionStage<List<ScheduledMessage>> withRecords(
+            TopicMetadata topic, List<IndexEntry> entries, ResponseMemoryPool.Account account) {
+        List<IndexEntry> unfinished =
+                entries.stream().filter(entry -> !entry.status().isFinished()).toList();
+        if (!unfinished.isEmpty()) {
+            account.newReservation()
+                    .resize(unfinished.stream().mapToLong(IndexEntry::sizeBytes).sum());
+        }
+        return schedulers.read(topic, unfinished).thenApply(records -> entries.stream()
+                .map(entry -> {
+                    ScheduledMessage.Builder message = message(topic, entry);
+                    Optional.ofNullable(records.get(entry.id())).ifPresent(it -> message.setRecord(record(it)));
+                    return message.build();
+                })
+                .toList());
+    }
+
+    private static ScheduledMessage.Builder message(TopicMetadata topic, IndexEntry entry) {
+        ScheduledMessage.Builder message = ScheduledMessage.newBuilder()
+                .setId(new ScheduledId(topic.name(), entry.id()).toString())
+                .setTopic(topic.name())
+                .setPartition(entry.partition())
+                .setState(state(entry.status()))
+                .setDeliverAtMillis(entry.dueMillis())
+                .setSizeBytes(entry.sizeBytes());
+        entry.half().ifPresent(half -> message.setProducerGroup(half.producerGroup())
+                .setChecks(half.checks()));
+        return message;
+    }
+
+    private static ScheduledState state(MessageStatus status) {
+        return switch (status) {
+            case PENDING -> ScheduledState.SCHEDULED_STATE_PENDING;
+            case PREPARED -> ScheduledState.SCHEDULED_STATE_PREPARED;
+            case DELIVERING -> ScheduledState.SCHEDULED_STATE_DELIVERING;
+            case DELIVERED -> ScheduledState.SCHEDULED_STATE_DELIVERED;
+            case CANCELLED -> ScheduledState.SCHEDULED_STATE_CANCELLED;
+            case UNDECIDED, REJECTED, DEAD_LETTER -> ScheduledState.SCHEDULED_STATE_DEAD_LETTER;
+            case LOST -> ScheduledState.SCHEDULED_STATE_LOST;
+        };
+    }
+
+    private static Record record(StoredRecord stored) {
+        Record.Builder record = Record.newBuilder();
+        Optional.ofNullable(stored.key()).map(ByteStrings::wrap).ifPresent(record::setKey);
+        Optional.ofNullable(stored.value()).map(ByteStrings::wrap).ifPresent(record::setValue);
+        for (var header : stored.headers()) {
+            var added = record.addHeadersBuilder().setKey(header.key());
+            Optional.ofNullable(header.value()).map(ByteStrings::wrap).ifPresent(added::setValue);
+        }
+        return record.build();
+    }
+}

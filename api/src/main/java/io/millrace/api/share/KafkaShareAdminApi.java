@@ -1,0 +1,114 @@
+package io.millrace.api.share;
+
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.RequestContext;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.state.ShareReply.GroupSummary;
+import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ShareGroupDescription;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/** The administration of share groups by Kafka's rules, in which configs exist without their group. Thread-safe. */
+public final class KafkaShareAdminApi {
+    /** The value of each setting in a new group of a Kafka client. */
+    public static final Map<String, String> DEFAULTS =
+            ShareSettings.of(ShareSettings.KAFKA).values();
+
+    /** @param values all settings, including defaults */
+    public record GroupSettings(Map<String, String> values, Set<String> overridden) {}
+
+    /** @param hosts the address of each member by its id; empty for other clients than Kafka's */
+    public record FoundGroup(ShareGroupDescription description, Map<String, String> hosts) {}
+
+    private final ShareBackend backend;
+    private final AccessControl access;
+    private final ShareAdminApi admin;
+
+    KafkaShareAdminApi(ShareBackend backend, ShareAdminApi admin) {
+        this.backend = backend;
+        this.access = backend.access();
+        this.admin = admin;
+    }
+
+    /** Returns the member count of each group that this broker coordinates. DESCRIBE on the cluster shows all. */
+    public CompletionStage<Map<String, Integer>> listLocal(RequestContext caller) {
+        boolean seesAll = access.allows(caller, Operation.DESCRIBE, Resource.CLUSTER);
+        Predicate<GroupSummary> visible = it -> !it.settingsOnly()
+                && (seesAll || access.allows(caller, Operation.DESCRIBE, Resource.group(it.group())));
+        return backend.coordinators()
+                .list(backend.leaders()::isLedHere, backend.deadline(caller))
+                .thenApplyAsync(
+                        groups -> groups.stream()
+                                .filter(visible)
+                                .collect(Collectors.toMap(GroupSummary::group, GroupSummary::members)),
+                        backend.executor());
+    }
+
+    public CompletionStage<FoundGroup> describe(String name, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DESCRIBE, name);
+        return backend.coordinators()
+                .describe(name, backend.deadline(caller))
+                .thenComposeAsync(
+                        group -> {
+                            if (group.settingsOnly()) {
+                                throw new ApiError.UnknownGroup(name).asException();
+                            }
+                            Map<String, String> hosts = new HashMap<>();
+                            group.members().forEach(member -> hosts.put(member.memberId(), member.host()));
+                            return admin.describe(name, group, caller).thenApply(found -> new FoundGroup(found, hosts));
+                        },
+                        backend.executor());
+    }
+
+    /** Returns the defaults for an unknown group. Needs DESCRIBE or DESCRIBE_CONFIGS. */
+    public CompletionStage<GroupSettings> settings(String group, RequestContext caller) {
+        boolean mayDescribe = access.allows(caller, Operation.DESCRIBE, Resource.group(group));
+        backend.requireGroup(caller, mayDescribe ? Operation.DESCRIBE : Operation.DESCRIBE_CONFIGS, group);
+        return backend.coordinators()
+                .describe(group, backend.deadline(caller))
+                .thenApply(found -> new GroupSettings(found.settings(), found.overridden()))
+                .exceptionallyCompose(thrown -> ApiException.unwrap(thrown) instanceof ApiException known
+                                && known.error() instanceof ApiError.UnknownGroup
+                        ? CompletableFuture.completedFuture(new GroupSettings(DEFAULTS, Set.of()))
+                        : CompletableFuture.failedFuture(thrown));
+    }
+
+    /** Changes settings. Fails with UNKNOWN_GROUP if the group does not exist and nothing is set. */
+    public CompletionStage<Void> alter(
+            String group,
+            Map<String, String> changes,
+            List<String> reset,
+            boolean validateOnly,
+            RequestContext caller) {
+        backend.requireGroup(caller, Operation.ALTER_CONFIGS, group);
+        if (validateOnly) {
+            ShareCoordinatorClient.validate(changes, reset);
+            return CompletableFuture.completedFuture(null);
+        }
+        Map<String, ?> details = Map.of("settings", changes, "reset", reset);
+        return access.audited(
+                caller, Resource.group(group), "alter-share-group", details, () -> backend.coordinators(caller)
+                        .alter(group, changes, reset, true, backend.deadline(caller))
+                        .thenAccept(done -> {}));
+    }
+
+    /** Deletes a group. If it has Kafka's defaults, its settings remain. */
+    public CompletionStage<Void> delete(String group, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DELETE, group);
+        return access.audited(
+                caller, Resource.group(group), "delete-share-group", Map.of(), () -> backend.coordinators()
+                        .delete(group, true, backend.deadline(caller))
+                        .thenAccept(done -> {}));
+    }
+}

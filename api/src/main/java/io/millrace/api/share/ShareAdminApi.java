@@ -1,0 +1,158 @@
+package io.millrace.api.share;
+
+import static io.millrace.api.group.GroupRequestValidator.checkName;
+
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.RequestContext;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.state.ShareReply;
+import io.millrace.coordinator.share.state.ShareSettings;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.AlterShareGroupRequest;
+import io.millrace.protocol.v1.AlterShareGroupResponse;
+import io.millrace.protocol.v1.DeleteShareGroupRequest;
+import io.millrace.protocol.v1.DeleteShareGroupResponse;
+import io.millrace.protocol.v1.DescribeShareGroupRequest;
+import io.millrace.protocol.v1.ListShareGroupsRequest;
+import io.millrace.protocol.v1.ListShareGroupsResponse;
+import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** The administration of share groups. {@code queues.proto} documents the operations and errors. Thread-safe. */
+public final class ShareAdminApi {
+
+    private final ShareBackend backend;
+    private final AccessControl access;
+    private final ShareCoordinatorClient coordinators;
+
+    ShareAdminApi(ShareBackend backend) {
+        this.backend = backend;
+        this.access = backend.access();
+        this.coordinators = backend.coordinators();
+    }
+
+    public KafkaShareAdminApi forKafka() {
+        return new KafkaShareAdminApi(backend, this);
+    }
+
+    public CompletionStage<ListShareGroupsResponse> listShareGroups(
+            ListShareGroupsRequest request, RequestContext caller) {
+        return coordinators
+                .list(coordinator -> true, backend.deadline(caller))
+                .thenApplyAsync(
+                        groups -> {
+                            ListShareGroupsResponse.Builder response = ListShareGroupsResponse.newBuilder();
+                            for (ShareReply.GroupSummary group : groups) {
+                                if (access.allows(caller, Operation.DESCRIBE, Resource.group(group.group()))) {
+                                    response.addGroupsBuilder()
+                                            .setGroup(group.group())
+                                            .setMembers(group.members())
+                                            .setPaused(group.paused());
+                                }
+                            }
+                            return response.build();
+                        },
+                        backend.executor());
+    }
+
+    public CompletionStage<ShareGroupDescription> describeShareGroup(
+            DescribeShareGroupRequest request, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DESCRIBE, request.getGroup());
+        return coordinators
+                .describe(request.getGroup(), backend.deadline(caller))
+                .thenComposeAsync(group -> describe(request.getGroup(), group, caller), backend.executor());
+    }
+
+    public CompletionStage<AlterShareGroupResponse> alterShareGroup(
+            AlterShareGroupRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        Map<String, ?> details = Map.of("settings", request.getSettingsMap(), "reset", request.getResetList());
+        return access.change(
+                caller, Operation.ALTER_CONFIGS, Resource.group(group), "alter-share-group", details, () -> {
+                    checkName("group", group);
+                    return backend.coordinators(caller)
+                            .alter(
+                                    group,
+                                    request.getSettingsMap(),
+                                    request.getResetList(),
+                                    false,
+                                    backend.deadline(caller))
+                            .thenApply(altered -> AlterShareGroupResponse.newBuilder()
+                                    .putAllSettings(altered.settings())
+                                    .build());
+                });
+    }
+
+    public CompletionStage<DeleteShareGroupResponse> deleteShareGroup(
+            DeleteShareGroupRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        return access.change(caller, Operation.DELETE, Resource.group(group), "delete-share-group", Map.of(), () -> {
+            checkName("group", group);
+            return coordinators
+                    .delete(group, false, backend.deadline(caller))
+                    .thenApply(done -> DeleteShareGroupResponse.getDefaultInstance());
+        });
+    }
+
+    CompletionStage<ShareGroupDescription> describe(String name, ShareReply.Described group, RequestContext caller) {
+        ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
+                .setGroup(name)
+                .putAllSettings(group.settings())
+                .setPaused(group.paused())
+                .setCoordinator(group.coordinator());
+        for (ShareReply.MemberSummary member : group.members()) {
+            description
+                    .addMembersBuilder()
+                    .setMemberId(member.memberId())
+                    .setClientId(member.clientId())
+                    .setLeased(member.leased())
+                    .addAllTopics(member.topicIds().stream()
+                            .flatMap(id -> visibleName(id, caller).stream())
+                            .toList());
+        }
+        List<CompletableFuture<ShareGroupPartition>> partitions = new ArrayList<>();
+        boolean readCommitted = ShareSettings.of(group.settings()).readCommitted();
+        for (ShareReply.PartitionProgress progress : group.partitions()) {
+            visibleName(progress.partition().topicId(), caller)
+                    .ifPresent(topic -> partitions.add(
+                            withBacklog(topic, progress, readCommitted).toCompletableFuture()));
+        }
+        return CompletableFuture.allOf(partitions.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> description
+                        .addAllPartitions(
+                                partitions.stream().map(CompletableFuture::join).toList())
+                        .build());
+    }
+
+    /** If the partition is unavailable, the backlog counts only the messages that the coordinator has read. */
+    private CompletionStage<ShareGroupPartition> withBacklog(
+            String topic, ShareReply.PartitionProgress progress, boolean readCommitted) {
+        return backend.reader()
+                .offsets(progress.partition())
+                .thenApply(log -> (readCommitted ? log.lastStableOffset() : log.highWatermark())
+                        - Math.max(log.logStartOffset(), progress.scannedOffset()))
+                .exceptionally(unavailable -> 0L)
+                .thenApply(unread -> ShareGroupPartition.newBuilder()
+                        .setTopic(topic)
+                        .setPartition(progress.partition().partition())
+                        .setStartOffset(Math.max(0, progress.startOffset()))
+                        .setBacklog(progress.tracked() + Math.max(0, unread))
+                        .setLeased(progress.leased())
+                        .setDelayed(progress.delayed())
+                        .setDeadLettered(progress.deadLettered())
+                        .setLost(progress.lost())
+                        .build());
+    }
+
+    private Optional<String> visibleName(long topicId, RequestContext caller) {
+        return backend.topics().topicWithId(topicId).map(TopicMetadata::name).filter(access.visibleTopics(caller));
+    }
+}

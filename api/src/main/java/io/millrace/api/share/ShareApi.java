@@ -1,0 +1,252 @@
+package io.millrace.api.share;
+
+import static io.millrace.api.group.GroupRequestValidator.check;
+import static io.millrace.api.group.GroupRequestValidator.checkName;
+import static io.millrace.api.group.GroupRequestValidator.checkOptional;
+import static io.millrace.api.group.GroupRequestValidator.checkTopics;
+
+import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.api.request.RequestContext;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.coordinator.share.state.MessageLocation;
+import io.millrace.coordinator.share.state.ShareCommand;
+import io.millrace.coordinator.share.state.ShareCommand.Action;
+import io.millrace.coordinator.share.state.ShareCommand.LeaseAction;
+import io.millrace.coordinator.share.state.ShareReply;
+import io.millrace.coordinator.share.state.ShareReply.Lease;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.v1.Settlement;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The operations of the consumers in share groups, for all protocols. They need READ on the group and on their topics.
+ * Each throws or fails with an {@link ApiException}. Thread-safe.
+ */
+public final class ShareApi {
+    private static final int MEMBER_ID_LENGTH_MAX = 64;
+    private static final int TOPICS_MAX = 100;
+    private static final int TOPIC_LENGTH_MAX =
+            TopicName.LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
+
+    /** Keeps a command within one message between brokers. */
+    private static final int OFFSETS_MAX = 40_000;
+
+    private final ShareBackend backend;
+
+    ShareApi(ShareBackend backend) {
+        this.backend = backend;
+    }
+
+    /**
+     * Joins a group or stays in it. Topics that do not exist are ignored.
+     *
+     * @return whether the group's start offsets are fixed, so that it receives all later records
+     */
+    public CompletionStage<Boolean> heartbeat(ShareSubscriber member, RequestContext caller) {
+        return join(member, Optional.empty(), caller).thenApply(ShareReply.Joined::ready);
+    }
+
+    /** Like {@link #heartbeat}, but a new group gets Kafka's defaults. Returns the heartbeat interval in ms. */
+    public CompletionStage<Integer> kafkaHeartbeat(ShareSubscriber member, String host, RequestContext caller) {
+        return join(member, Optional.of(host), caller).thenApply(ShareReply.Joined::heartbeatMillis);
+    }
+
+    private CompletionStage<ShareReply.Joined> join(
+            ShareSubscriber member, Optional<String> kafkaHost, RequestContext caller) {
+        List<TopicMetadata> topics = existingTopics(member, caller);
+        return backend.coordinators(caller)
+                .heartbeat(
+                        member.group(),
+                        member.memberId(),
+                        member.clientId(),
+                        topics,
+                        backend.access().runAs(caller),
+                        kafkaHost,
+                        backend.deadline(caller));
+    }
+
+    /**
+     * Leases and reads messages, within the caller's fetch quota. The result can be empty before the wait has ended.
+     *
+     * @param memory an empty reservation, which holds the result's memory until the caller releases it
+     */
+    public CompletionStage<List<Delivery>> acquire(
+            ShareSubscriber member,
+            AcquireLimits limits,
+            RequestContext caller,
+            ResponseMemoryPool.Reservation memory) {
+        List<TopicMetadata> topics = existingTopics(member, caller);
+        return memory.releaseOnFailure(new Acquisition(backend, member, topics, limits, caller, memory)::start);
+    }
+
+    /** Returns messages that were acquired but never sent, without counting their delivery. */
+    public void returnUnsent(ShareSubscriber member, List<Delivery> deliveries, RequestContext caller) {
+        List<Lease> leases = new ArrayList<>();
+        for (Delivery delivery : deliveries) {
+            for (int i = 0; i < delivery.records().size(); i++) {
+                var location = new MessageLocation(
+                        delivery.partition().key(), delivery.records().get(i).offset());
+                leases.add(new Lease(location, delivery.deliveryCounts().get(i)));
+            }
+        }
+        Acquisition.endLeases(backend, member, caller, leases, Action.RETURN);
+    }
+
+    /**
+     * Applies settlements in order. An invalid one does not affect the others.
+     *
+     * @param kafka see {@link ShareCommand.Settle}
+     * @return the failures, ordered by index; all other settlements are durable
+     */
+    public CompletionStage<List<SettlementError>> settle(
+            String group, String memberId, List<Settlement> settlements, boolean kafka, RequestContext caller) {
+        requireMember(group, memberId, caller);
+        check(
+                settlements.stream().mapToLong(Settlement::getOffsetsCount).sum() <= OFFSETS_MAX,
+                "settlements",
+                "must have at most " + OFFSETS_MAX + " offsets; send smaller requests");
+        Map<String, ApiError> denied = backend.access()
+                .deniedTopics(caller, Operation.READ, settlements.stream().map(Settlement::getTopic));
+        List<SettlementError> errors = new ArrayList<>();
+        List<LeaseAction> actions = new ArrayList<>();
+        List<Integer> indexes = new ArrayList<>();
+        for (int i = 0; i < settlements.size(); i++) {
+            try {
+                actions.add(toAction(settlements.get(i), denied));
+                indexes.add(i);
+            } catch (ApiException e) {
+                errors.add(new SettlementError(i, settlements.get(i).getOffsetsList(), e.error()));
+            }
+        }
+        return backend.coordinators(caller)
+                .settle(group, memberId, actions, kafka, backend.deadline(caller))
+                .handle((notLeased, thrown) -> {
+                    ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
+                    for (int i = 0; i < actions.size(); i++) {
+                        List<Long> failed = thrown == null
+                                ? notLeased.get(i)
+                                : actions.get(i).offsets();
+                        if (!failed.isEmpty()) {
+                            errors.add(new SettlementError(indexes.get(i), failed, error));
+                        }
+                    }
+                    errors.sort(Comparator.comparingInt(SettlementError::index));
+                    return errors;
+                });
+    }
+
+    /** Leaves a group. Unless the member keeps its leases, they end at once, and their delivery is not counted. */
+    public CompletionStage<Void> leave(String group, String memberId, boolean keepsLeases, RequestContext caller) {
+        requireMember(group, memberId, caller);
+        return backend.coordinators(caller)
+                .leave(new ShareCommand.Leave(group, memberId, keepsLeases), backend.deadline(caller))
+                .thenAccept(done -> {});
+    }
+
+    /** Releases the leases of the caller's own session, which needs no rights. After a failure, they expire. */
+    public CompletionStage<Void> endSession(ShareSubscriber member, boolean disconnected, RequestContext caller) {
+        var command = new ShareCommand.EndSession(member.group(), member.memberId(), member.sessionId(), disconnected);
+        return CompletableFuture.completedFuture(command)
+                .thenCompose(end -> backend.coordinators(caller).endSession(end, backend.deadline(caller)))
+                .handle((done, thrown) -> null);
+    }
+
+    public boolean exists(SharedPartition target) {
+        return backend.topics()
+                .metadata()
+                .topic(target.topic())
+                .filter(topic -> target.partition() >= 0 && target.partition() < topic.partitionCount())
+                .isPresent();
+    }
+
+    /** Checks that the member has topics, and that all of them exist. */
+    void requireTopics(ShareSubscriber member, RequestContext caller) {
+        requireSubscriber(member, caller);
+        check(!member.topics().isEmpty(), "topics", "must not be empty");
+        member.topics().forEach(backend.topics()::topic);
+    }
+
+    private List<TopicMetadata> existingTopics(ShareSubscriber member, RequestContext caller) {
+        requireSubscriber(member, caller);
+        ClusterMetadata metadata = backend.topics().metadata();
+        return member.topics().stream()
+                .distinct()
+                .flatMap(name -> metadata.topic(name).stream())
+                .toList();
+    }
+
+    private void requireSubscriber(ShareSubscriber member, RequestContext caller) {
+        requireMember(member.group(), member.memberId(), caller);
+        backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
+        check(member.topics().size() <= TOPICS_MAX, "topics", "must have at most " + TOPICS_MAX + " entries");
+        checkConsumable(member.topics());
+        checkOptional("client_id", member.clientId());
+    }
+
+    static void checkConsumable(List<String> topics) {
+        checkTopics(topics);
+        check(
+                topics.stream().allMatch(topic -> topic.length() <= TOPIC_LENGTH_MAX),
+                "topics",
+                "must have names of at most " + TOPIC_LENGTH_MAX
+                        + " characters, so that they can have dead-letter topics");
+    }
+
+    /** Authorizes a member, and validates its names. */
+    public void requireMember(String group, String memberId, RequestContext caller) {
+        backend.requireGroup(caller, Operation.READ, group);
+        check(
+                memberId.length() <= MEMBER_ID_LENGTH_MAX,
+                "member_id",
+                "must have at most " + MEMBER_ID_LENGTH_MAX + " characters");
+        checkName("member_id", memberId);
+    }
+
+    private LeaseAction toAction(Settlement settlement, Map<String, ApiError> denied) {
+        ApiError denial = denied.get(settlement.getTopic());
+        if (denial != null) {
+            throw denial.asException();
+        }
+        TopicMetadata topic = backend.topics().topic(settlement.getTopic());
+        if (settlement.getTopicId() != 0 && settlement.getTopicId() != topic.id()) {
+            throw new ApiError.UnknownTopic(topic.name()).asException();
+        }
+        Action action =
+                switch (settlement.getAction()) {
+                    case ACKNOWLEDGE -> Action.ACKNOWLEDGE;
+                    case RELEASE -> Action.RELEASE;
+                    case REJECT -> Action.REJECT;
+                    case RENEW -> Action.RENEW;
+                    case ACTION_UNSPECIFIED, UNRECOGNIZED ->
+                        throw new ApiError.InvalidRequest("action", "must be ACKNOWLEDGE, RELEASE, REJECT or RENEW")
+                                .asException();
+                };
+        return new LeaseAction(
+                new PartitionKey(topic.id(), settlement.getPartition()),
+                settlement.getOffsetsList(),
+                action,
+                settlement.getDeliveryCount(),
+                settlement.hasDelayMillis() ? Integer.toUnsignedLong(settlement.getDelayMillis()) : -1,
+                settlement.getReason());
+    }
+
+    private static ApiError expected(Throwable thrown) {
+        if (ApiException.unwrap(thrown) instanceof ApiException known) {
+            return known.error();
+        }
+        throw new CompletionException(thrown);
+    }
+}

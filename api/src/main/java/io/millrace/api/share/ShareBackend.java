@@ -1,0 +1,52 @@
+package io.millrace.api.share;
+
+import io.millrace.api.group.GroupRequestValidator;
+import io.millrace.api.metadata.LeaderHints;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.node.security.quota.RateQuota;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import java.util.concurrent.Executor;
+import java.util.function.LongSupplier;
+
+/**
+ * The dependencies that all operations of work queues share.
+ *
+ * @param nowMillis the gateway's clock
+ * @param executor runs work that must not block a router's thread
+ */
+public record ShareBackend(
+        AccessControl access,
+        TopicLookup topics,
+        ShareCoordinatorClient coordinators,
+        PartitionReader reader,
+        LeaderHints leaders,
+        RateQuota fetchQuota,
+        RequestTimeouts timeouts,
+        LongSupplier nowMillis,
+        Executor executor) {
+    /** Returns the client for commands that create state, or that act as a member. */
+    ShareCoordinatorClient coordinators(RequestContext caller) {
+        return coordinators.as(access.owner(caller));
+    }
+
+    /** Returns the end of a call on the gateway's clock, in milliseconds. */
+    public long deadline(RequestContext caller) {
+        return deadline(caller, 0);
+    }
+
+    long deadline(RequestContext caller, long waitMillis) {
+        return nowMillis.getAsLong() + timeouts.timeoutMillis(caller, waitMillis);
+    }
+
+    /** Authorizes an operation on a group, and then validates the group's name. */
+    public void requireGroup(RequestContext caller, Operation operation, String group) {
+        access.require(caller, operation, Resource.group(group));
+        GroupRequestValidator.checkName("group", group);
+    }
+}

@@ -1,0 +1,146 @@
+package io.millrace.api.share;
+
+import static io.millrace.api.group.GroupRequestValidator.check;
+import static io.millrace.api.group.GroupRequestValidator.checkName;
+
+import io.millrace.api.group.GroupApi;
+import io.millrace.api.request.RequestContext;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.group.GroupCoordinatorClient.Reset;
+import io.millrace.coordinator.share.state.ShareCommand;
+import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.ResetOffsetsResponse;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+
+/** The operations that change the start offsets of a share group without members. Thread-safe. */
+public final class ShareOffsetsApi {
+    /** Keeps a command within one message between brokers. No group has more partitions. */
+    private static final int ENTRIES_MAX = ShareLimits.DEFAULT.partitionsMax();
+
+    private static final String RESET_ACTION = "reset-share-group";
+
+    /** A topic whose start offsets the caller may change. */
+    public record ResettableTopic(String name, long id, int partitions) {}
+
+    /** @param offset negative to leave the choice to {@code auto.offset.reset} */
+    public record NewStart(ResettableTopic topic, int partition, long offset) {}
+
+    private record Positions(List<Long> topicIds, Map<PartitionKey, Long> offsets) {}
+
+    private final ShareBackend backend;
+    private final GroupApi groups;
+
+    ShareOffsetsApi(ShareBackend backend, GroupApi groups) {
+        this.backend = backend;
+        this.groups = groups;
+    }
+
+    /** See {@code queues.proto}. */
+    public CompletionStage<ResetOffsetsResponse> resetShareGroup(ResetOffsetsRequest request, RequestContext caller) {
+        long deadline = backend.deadline(caller);
+        return groups.runReset(request, caller, RESET_ACTION, () -> currentOffsets(request.getGroup(), deadline)
+                .thenComposeAsync(
+                        before -> groups.planReset(request, before.topicIds(), before.offsets(), caller),
+                        backend.executor())
+                .thenComposeAsync(plan -> apply(request, plan, caller, deadline), backend.executor()));
+    }
+
+    private CompletionStage<Positions> currentOffsets(String group, long deadline) {
+        checkName("group", group);
+        return backend.coordinators().describe(group, deadline).handle((described, thrown) -> {
+            Map<PartitionKey, Long> offsets = new TreeMap<>();
+            if (thrown != null) {
+                if (ApiException.unwrap(thrown) instanceof ApiException known
+                        && known.error() instanceof ApiError.UnknownGroup) {
+                    return new Positions(List.of(), offsets);
+                }
+                throw new CompletionException(ApiException.unwrap(thrown));
+            } else if (!described.members().isEmpty()) {
+                throw new ApiError.GroupNotEmpty(group, described.members().size()).asException();
+            }
+            described.partitions().forEach(it -> offsets.put(it.partition(), Math.max(0, it.startOffset())));
+            return new Positions(described.topicIds(), offsets);
+        });
+    }
+
+    private CompletionStage<List<Reset>> apply(
+            ResetOffsetsRequest request, List<Reset> plan, RequestContext caller, long deadline) {
+        Map<PartitionKey, Long> offsets = new TreeMap<>();
+        plan.forEach(reset -> offsets.put(reset.partition().key(), reset.after()));
+        List<ShareCommand.StartOffsets> starts = byTopic(offsets);
+        return request.getDryRun() || plan.isEmpty()
+                ? CompletableFuture.completedFuture(plan)
+                : backend.coordinators(caller)
+                        .setStartOffsets(request.getGroup(), starts, /* kafka= */ false, deadline)
+                        .thenApply(done -> plan);
+    }
+
+    /** Returns a topic whose start offsets the caller may change. Throws an {@link ApiException} for any other. */
+    public ResettableTopic resettableTopic(String name, RequestContext caller) {
+        backend.access().require(caller, Operation.READ, Resource.topic(name));
+        TopicMetadata topic = backend.topics().topic(name);
+        ShareApi.checkConsumable(List.of(name));
+        return new ResettableTopic(name, topic.id(), topic.partitionCount());
+    }
+
+    /** Sets start offsets as Kafka does, without comparing them with the log, and creates the group if necessary. */
+    public CompletionStage<Void> alter(String group, List<NewStart> wanted, RequestContext caller) {
+        backend.requireGroup(caller, Operation.READ, group);
+        Map<PartitionKey, Long> offsets = new TreeMap<>();
+        wanted.forEach(it -> offsets.put(new PartitionKey(it.topic().id(), it.partition()), it.offset()));
+        List<ShareCommand.StartOffsets> starts = byTopic(offsets);
+        var details = Map.of(
+                "offsets",
+                starts.stream()
+                        .map(it -> it.topic().name() + " " + it.offsets())
+                        .toList());
+        return backend.access()
+                .audited(caller, Resource.group(group), RESET_ACTION, details, () -> backend.coordinators(caller)
+                        .setStartOffsets(group, starts, /* kafka= */ true, backend.deadline(caller))
+                        .thenAccept(done -> {}));
+    }
+
+    /** Makes a group forget topics from {@link #resettableTopic}, and returns the ids of those that it knew. */
+    public CompletionStage<Set<Long>> delete(String group, Collection<ResettableTopic> topics, RequestContext caller) {
+        backend.requireGroup(caller, Operation.DELETE, group);
+        check(topics.size() <= ENTRIES_MAX, "topics", "must have at most " + ENTRIES_MAX + " entries");
+        List<Long> ids = topics.stream().map(ResettableTopic::id).toList();
+        var details =
+                Map.of("topics", topics.stream().map(ResettableTopic::name).toList());
+        return backend.access()
+                .audited(caller, Resource.group(group), "delete-share-offsets", details, () -> backend.coordinators(
+                                caller)
+                        .deleteStartOffsets(group, ids, backend.deadline(caller)));
+    }
+
+    private List<ShareCommand.StartOffsets> byTopic(Map<PartitionKey, Long> offsets) {
+        check(offsets.size() <= ENTRIES_MAX, "partitions", "must have at most " + ENTRIES_MAX + " entries");
+        Map<Long, ShareCommand.StartOffsets> starts = new TreeMap<>();
+        offsets.forEach((key, offset) -> starts.computeIfAbsent(key.topicId(), this::withoutOffsets)
+                .offsets()
+                .put(key.partition(), offset));
+        return List.copyOf(starts.values());
+    }
+
+    private ShareCommand.StartOffsets withoutOffsets(long topicId) {
+        TopicMetadata topic = backend.topics()
+                .topicWithId(topicId)
+                .orElseThrow(() -> new ApiError.UnknownTopic("id " + topicId).asException());
+        ShareApi.checkConsumable(List.of(topic.name()));
+        return new ShareCommand.StartOffsets(
+                new ShareCommand.SubscribedTopic(topic.name(), topicId, topic.partitionCount()), new TreeMap<>());
+    }
+}

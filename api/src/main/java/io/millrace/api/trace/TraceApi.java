@@ -1,0 +1,92 @@
+package io.millrace.api.trace;
+
+import static io.millrace.api.group.GroupRequestValidator.check;
+
+import io.millrace.api.inspection.InspectionApi;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.share.ShareBackend;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.share.state.ShareReply;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.ListShareMessagesRequest;
+import io.millrace.protocol.v1.ListShareMessagesResponse;
+import io.millrace.protocol.v1.MessageTrace;
+import io.millrace.protocol.v1.TraceMessageRequest;
+import java.util.concurrent.CompletionStage;
+
+/** The operations of {@code trace.proto}, which lists their errors. Thread-safe. */
+public final class TraceApi {
+    /** The highest limit of {@link #listShareMessages}. */
+    public static final int MESSAGES_MAX = 500;
+
+    private static final int MESSAGES_DEFAULT = 100;
+    private static final int TRACES_IN_FLIGHT_MAX = 8;
+
+    private final ShareBackend backend;
+    private final GroupCoordinatorClient groups;
+    private final InspectionApi inspection;
+    private final Capacity traces = new Capacity("message_traces", TRACES_IN_FLIGHT_MAX);
+
+    public TraceApi(ShareBackend backend, GroupCoordinatorClient groups, InspectionApi inspection) {
+        this.backend = backend;
+        this.groups = groups;
+        this.inspection = inspection;
+    }
+
+    public CompletionStage<MessageTrace> traceMessage(TraceMessageRequest request, RequestContext caller) {
+        backend.access().require(caller, Operation.READ, Resource.topic(request.getTopic()));
+        check(request.hasOffset() || request.hasKey(), "selector", "must be an offset or a key");
+        check(request.hasKey() || request.hasPartition(), "partition", "is required with an offset");
+        check(request.getOffset() >= 0, "offset", "must not be negative");
+        TopicMetadata topic = backend.topics().readableTopic(request.getTopic());
+        Bytes key = ByteStrings.toBytes(request.getKey());
+        int partition =
+                request.hasPartition() ? request.getPartition() : KeyPartitioner.forKey(key, topic.partitionCount());
+        PartitionTarget target = backend.topics().partition(topic, partition);
+        MessageTracer tracer = new MessageTracer(TraceContext.open(backend, caller), groups, inspection, target);
+        Owner owner = backend.access().owner(caller);
+        traces.acquire(owner, 1);
+        return backend.reader()
+                .offsets(target.key())
+                .thenCompose(
+                        log -> request.hasKey() ? tracer.byKey(key, log) : tracer.byOffset(request.getOffset(), log))
+                .whenComplete((trace, thrown) -> traces.add(owner, -1))
+                .thenApply(trace -> trace); // a listener may cancel this stage, which must not skip the release
+    }
+
+    public CompletionStage<ListShareMessagesResponse> listShareMessages(
+            ListShareMessagesRequest request, RequestContext caller) {
+        String group = request.getGroup();
+        backend.requireGroup(caller, Operation.DESCRIBE, group);
+        check(Integer.toUnsignedLong(request.getLimit()) <= MESSAGES_MAX, "limit", "must be at most " + MESSAGES_MAX);
+        int limit = request.getLimit() == 0 ? MESSAGES_DEFAULT : request.getLimit();
+        return backend.coordinators()
+                .listMessages(group, limit, backend.deadline(caller))
+                .thenApplyAsync(listed -> toResponse(group, listed, caller), backend.executor());
+    }
+
+    private ListShareMessagesResponse toResponse(
+            String group, ShareReply.MessagesListed listed, RequestContext caller) {
+        var response = ListShareMessagesResponse.newBuilder().setTruncated(listed.truncated());
+        for (ShareReply.UnfinishedMessage message : listed.messages()) {
+            backend.topics()
+                    .topicWithId(message.location().partition().topicId())
+                    .map(TopicMetadata::name)
+                    .filter(backend.access().visibleTopics(caller))
+                    .ifPresent(topic -> response.addMessages(ShareGroupTracer.unfinished(group, topic, message)));
+        }
+        return response.build();
+    }
+
+    public Capacity capacity() {
+        return traces;
+    }
+}

@@ -1,0 +1,337 @@
+package io.millrace.api.transaction;
+
+import static io.millrace.api.transaction.TransactionalProducer.checkId;
+
+import io.millrace.api.group.ClassicGroupApi.CoordinatorAddress;
+import io.millrace.api.group.GroupRequestValidator;
+import io.millrace.api.metadata.LeaderHints;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.request.AccessControl;
+import io.millrace.api.request.NamedPartition;
+import io.millrace.api.request.RequestContext;
+import io.millrace.api.request.RequestTimeouts;
+import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.coordinator.transaction.state.Participants;
+import io.millrace.coordinator.transaction.state.TransactionStatus;
+import io.millrace.coordinator.transaction.state.TransactionSummary;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.routing.PartitionRequest;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.BeginTransactionRequest;
+import io.millrace.protocol.v1.BeginTransactionResponse;
+import io.millrace.protocol.v1.DescribeTransactionRequest;
+import io.millrace.protocol.v1.EndTransactionRequest;
+import io.millrace.protocol.v1.EndTransactionResponse;
+import io.millrace.protocol.v1.ForceAbortTransactionRequest;
+import io.millrace.protocol.v1.ListTransactionsRequest;
+import io.millrace.protocol.v1.ListTransactionsResponse;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionState;
+import java.util.EnumSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The operations on transactions (KIP-98, KIP-890), with Kafka's rules for authorization. A broker that is not the
+ * coordinator forwards the request. Each method may throw an {@link ApiException}, or fail with one. Thread-safe.
+ */
+public final class TransactionApi {
+    private static final int TIMEOUT_MILLIS_DEFAULT = 60_000;
+
+    /** The field that an INVALID_REQUEST error names if a transaction timeout is out of range. */
+    public static final String TIMEOUT_FIELD = "timeout_millis";
+
+    /**
+     * A producer that a partition remembers.
+     *
+     * @param openFirstOffset the first offset of its open transaction, or -1
+     */
+    public record ActiveProducer(long producerId, short epoch, int lastSequence, long openFirstOffset) {}
+
+    private final AccessControl access;
+    private final TopicLookup topics;
+    private final TransactionCoordinatorClient coordinators;
+    private final PartitionGateway gateway;
+    private final LeaderHints leaders;
+    private final RequestTimeouts timeouts;
+
+    public TransactionApi(
+            AccessControl access,
+            TopicLookup topics,
+            TransactionCoordinatorClient coordinators,
+            PartitionGateway gateway,
+            LeaderHints leaders,
+            RequestTimeouts timeouts) {
+        this.access = access;
+        this.topics = topics;
+        this.coordinators = coordinators;
+        this.gateway = gateway;
+        this.leaders = leaders;
+        this.timeouts = timeouts;
+    }
+
+    // The operations of TransactionService.
+
+    public CompletionStage<BeginTransactionResponse> beginTransaction(
+            BeginTransactionRequest request, RequestContext context) {
+        String id = request.getTransactionalId();
+        require(context, Operation.WRITE, id);
+        int timeoutMillis = request.getTimeoutMillis() == 0
+                ? Math.min(TIMEOUT_MILLIS_DEFAULT, coordinators.maxTimeoutMillis())
+                : request.getTimeoutMillis();
+        Optional<TransactionalProducer> previous =
+                request.hasPrevious() ? Optional.of(TransactionalProducer.of(request.getPrevious())) : Optional.empty();
+        return init(id, timeoutMillis, previous, context).thenApply(producer -> BeginTransactionResponse.newBuilder()
+                .setTransaction(producer.toMessage())
+                .build());
+    }
+
+    public CompletionStage<EndTransactionResponse> commitTransaction(
+            EndTransactionRequest request, RequestContext context) {
+        return endAndAwaitMarkers(request, true, context);
+    }
+
+    public CompletionStage<EndTransactionResponse> abortTransaction(
+            EndTransactionRequest request, RequestContext context) {
+        return endAndAwaitMarkers(request, false, context);
+    }
+
+    private CompletionStage<EndTransactionResponse> endAndAwaitMarkers(
+            EndTransactionRequest request, boolean commit, RequestContext context) {
+        String id = request.getTransaction().getTransactionalId();
+        require(context, Operation.WRITE, id);
+        TransactionalProducer producer = TransactionalProducer.of(request.getTransaction());
+        return coordinators
+                .as(access.owner(context))
+                .end(id, producer.identity(), commit, true, true, deadline(context))
+                .thenApply(next -> {
+                    EndTransactionResponse.Builder response = EndTransactionResponse.newBuilder();
+                    next.ifPresent(identity -> response.setNext(
+                            TransactionalProducer.of(id, identity).toMessage()));
+                    return response.build();
+                });
+    }
+
+    public CompletionStage<ListTransactionsResponse> listTransactions(
+            ListTransactionsRequest request, RequestContext context) {
+        Set<TransactionState> states = EnumSet.noneOf(TransactionState.class);
+        states.addAll(request.getStatesList());
+        return coordinators.list(deadline(context)).thenApply(all -> ListTransactionsResponse.newBuilder()
+                .addAllTransactions(all.stream()
+                        .filter(summary -> states.isEmpty() || states.contains(stateOf(summary.status())))
+                        .filter(summary ->
+                                access.allows(context, Operation.DESCRIBE, Resource.transactionalId(summary.id())))
+                        .map(summary -> overview(summary).build())
+                        .toList())
+                .build());
+    }
+
+    public CompletionStage<TransactionDescription> describeTransaction(
+            DescribeTransactionRequest request, RequestContext context) {
+        require(context, Operation.DESCRIBE, request.getTransactionalId());
+        return coordinators
+                .describe(request.getTransactionalId(), deadline(context))
+                .thenApply(summary -> description(summary, context));
+    }
+
+    /** Requires WRITE on the transactional id, or ALTER on the cluster. */
+    public CompletionStage<TransactionDescription> forceAbortTransaction(
+            ForceAbortTransactionRequest request, RequestContext context) {
+        String id = request.getTransactionalId();
+        Resource resource = Resource.transactionalId(id);
+        if (!access.allows(context, Operation.ALTER, Resource.CLUSTER)) {
+            access.require(context, Operation.WRITE, resource);
+        }
+        return access.audited(context, resource, "abort-transaction", Map.of(), () -> {
+                    checkId(id);
+                    return coordinators.forceAbort(id, deadline(context));
+                })
+                .thenApply(summary -> description(summary, context));
+    }
+
+    // The steps of Kafka's protocol.
+
+    /**
+     * Takes over a transactional id, and aborts its open transaction.
+     *
+     * @param previous the caller's latest identity; if present, a caller that has been fenced stays fenced (KIP-360)
+     */
+    public CompletionStage<TransactionalProducer> init(
+            String id, int timeoutMillis, Optional<TransactionalProducer> previous, RequestContext context) {
+        require(context, Operation.WRITE, id);
+        if (previous.isPresent() && !previous.get().transactionalId().equals(id)) {
+            throw new ApiError.InvalidRequest("previous", "belongs to another transactional id").asException();
+        }
+        // The coordinator stores this identity for a new id.
+        previous.ifPresent(it -> TransactionalProducer.checkIdentity(it.producerId(), it.epoch()));
+        return coordinators
+                .as(access.owner(context))
+                .init(id, timeoutMillis, previous.map(TransactionalProducer::identity), deadline(context))
+                .thenApply(identity -> TransactionalProducer.of(id, identity));
+    }
+
+    /**
+     * Adds all partitions to the producer's transaction, or none.
+     *
+     * @return the partitions that are denied or do not exist; nothing was added unless this is empty
+     */
+    public CompletionStage<Map<NamedPartition, ApiError>> addPartitions(
+            TransactionalProducer producer, List<NamedPartition> partitions, RequestContext context) {
+        require(context, Operation.WRITE, producer.transactionalId());
+        topics.metadata(); // throws if this broker is not ready
+        Map<String, ApiError> denied = access.deniedTopics(
+                context, Operation.WRITE, partitions.stream().map(NamedPartition::topic));
+        Map<NamedPartition, ApiError> errors = new LinkedHashMap<>();
+        SortedSet<PartitionKey> keys = new TreeSet<>();
+        for (NamedPartition partition : partitions) {
+            String topic = partition.topic();
+            if (denied.containsKey(topic)) {
+                errors.put(partition, denied.get(topic));
+            } else if (TopicName.isInternal(topic)) {
+                errors.put(partition, new ApiError.InvalidTopicName(topic, "clients cannot write to internal topics"));
+            } else {
+                try {
+                    keys.add(target(topic, partition.partition()).key());
+                } catch (ApiException unknown) {
+                    errors.put(partition, unknown.error());
+                }
+            }
+        }
+        return errors.isEmpty() && !keys.isEmpty()
+                ? add(producer, new Participants(keys, new TreeSet<>()), context)
+                        .thenApply(number -> errors)
+                : CompletableFuture.completedFuture(errors);
+    }
+
+    /** Adds a group's offsets to the producer's transaction. */
+    public CompletionStage<Void> addGroup(TransactionalProducer producer, String group, RequestContext context) {
+        require(context, Operation.WRITE, producer.transactionalId());
+        access.require(context, Operation.READ, Resource.group(group));
+        GroupRequestValidator.checkGroup(group);
+        return add(producer, new Participants(new TreeSet<>(), new TreeSet<>(Set.of(group))), context)
+                .thenAccept(number -> {});
+    }
+
+    private CompletionStage<Long> add(
+            TransactionalProducer producer, Participants participants, RequestContext context) {
+        return coordinators
+                .as(access.owner(context))
+                .addInSharedEpoch(producer.transactionalId(), producer.identity(), participants, deadline(context));
+    }
+
+    /**
+     * Ends a transaction. The stage completes when the decision is durable, which is before the markers are written.
+     *
+     * @param bumpEpoch whether the producer's next transaction has a new epoch (KIP-890)
+     * @return the identity for the next transaction, or empty if the producer has been fenced since the end
+     */
+    public CompletionStage<Optional<TransactionalProducer>> end(
+            TransactionalProducer producer, boolean commit, boolean bumpEpoch, RequestContext context) {
+        String id = producer.transactionalId();
+        require(context, Operation.WRITE, id);
+        return coordinators
+                .as(access.owner(context))
+                .end(id, producer.identity(), commit, bumpEpoch, false, deadline(context))
+                .thenApply(next -> next.map(identity -> TransactionalProducer.of(id, identity)));
+    }
+
+    /** Returns the coordinator of a transactional id. The first call in a cluster creates {@code __transactions}. */
+    public CompletionStage<CoordinatorAddress> coordinatorOf(String id, RequestContext context) {
+        require(context, Operation.DESCRIBE, id);
+        return coordinators.coordinatorOf(id, deadline(context)).thenApply(partition -> leaders.advertisedLeader(
+                        partition)
+                .flatMap(leader -> topics.metadata().broker(leader.broker().getAsInt()))
+                .flatMap(broker -> CoordinatorAddress.of(broker, context))
+                .orElseThrow(() -> new ApiError.CoordinatorUnavailable(
+                                "the transaction coordinator is being elected, is loading or lacks this listener")
+                        .asException()));
+    }
+
+    /** Lists the transactional ids that this broker coordinates and that the caller may describe. */
+    public CompletionStage<List<TransactionDescription>> listLocal(RequestContext context) {
+        return listTransactions(ListTransactionsRequest.getDefaultInstance(), context)
+                .thenApply(all -> all.getTransactionsList().stream()
+                        .filter(transaction -> transaction.getCoordinator() == leaders.broker())
+                        .toList());
+    }
+
+    /** Returns the producers of a partition, as its leader knows them. Kafka's tools also ask the followers. */
+    public CompletionStage<List<ActiveProducer>> describeProducers(
+            String topic, int partition, RequestContext context) {
+        access.require(context, Operation.READ, Resource.topic(topic));
+        return gateway.as(access.owner(context), context.listener())
+                .send(target(topic, partition), new PartitionRequest.DescribeProducers(), deadline(context))
+                .response()
+                .thenApply(reply -> ((PartitionReply.Producers) reply)
+                        .producers().stream()
+                                .map(one -> new ActiveProducer(
+                                        one.producerId(), one.epoch(), one.lastSequence(), one.openFirstOffset()))
+                                .toList());
+    }
+
+    private void require(RequestContext context, Operation operation, String id) {
+        access.require(context, operation, Resource.transactionalId(id));
+        checkId(id);
+    }
+
+    private PartitionTarget target(String topic, int partition) {
+        return topics.partition(topics.topic(topic), partition);
+    }
+
+    private long deadline(RequestContext context) {
+        return gateway.nowMillis() + timeouts.timeoutMillis(context);
+    }
+
+    /** Omits deleted topics, and the topics and groups that the caller may not describe. */
+    private TransactionDescription description(TransactionSummary summary, RequestContext context) {
+        TransactionDescription.Builder description = overview(summary);
+        for (PartitionKey key : summary.participants().partitions()) {
+            topics.topicWithId(key.topicId())
+                    .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
+                    .ifPresent(topic -> description
+                            .addPartitionsBuilder()
+                            .setTopic(topic.name())
+                            .setPartition(key.partition()));
+        }
+        summary.participants().groups().stream()
+                .filter(group -> access.allows(context, Operation.DESCRIBE, Resource.group(group)))
+                .forEach(description::addGroups);
+        return description.build();
+    }
+
+    private static TransactionDescription.Builder overview(TransactionSummary summary) {
+        return TransactionDescription.newBuilder()
+                .setTransactionalId(summary.id())
+                .setState(stateOf(summary.status()))
+                .setProducerId(summary.producerId())
+                .setProducerEpoch(summary.epoch())
+                .setTimeoutMillis(summary.timeoutMillis())
+                .setOpenMillis(summary.openMillis())
+                .setCoordinator(summary.coordinatorBroker());
+    }
+
+    private static TransactionState stateOf(TransactionStatus status) {
+        return switch (status) {
+            case EMPTY -> TransactionState.TRANSACTION_STATE_EMPTY;
+            case ONGOING -> TransactionState.TRANSACTION_STATE_ONGOING;
+            case PREPARE_COMMIT -> TransactionState.TRANSACTION_STATE_PREPARE_COMMIT;
+            case PREPARE_ABORT -> TransactionState.TRANSACTION_STATE_PREPARE_ABORT;
+            case COMPLETE_COMMIT -> TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT;
+            case COMPLETE_ABORT -> TransactionState.TRANSACTION_STATE_COMPLETE_ABORT;
+        };
+    }
+}

@@ -1,5 +1,0 @@
-/** The pure state machine of routes, with its commands, replies, records and effects. */
-@NullMarked
-package io.millrace.broker.coordinator.route.state;
-
-import org.jspecify.annotations.NullMarked;

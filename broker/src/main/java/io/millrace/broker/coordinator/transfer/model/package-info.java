@@ -1,5 +1,0 @@
-/** The values of internal reads and writes. State machines may depend on them. */
-@NullMarked
-package io.millrace.broker.coordinator.transfer.model;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,8 +1,0 @@
-/**
- * The errors that a client can receive, on any protocol. {@code ApiError} has one type for each of them. This package
- * depends on no other part of the broker, so that routers and coordinators can return errors too.
- */
-@NullMarked
-package io.millrace.broker.error;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,125 @@
+package io.millrace.broker.logging;
+
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.classic.util.LogbackMDCAdapter;
+import ch.qos.logback.core.Appender;
+import ch.qos.logback.core.ConsoleAppender;
+import ch.qos.logback.core.encoder.Encoder;
+import ch.qos.logback.core.rolling.RollingFileAppender;
+import ch.qos.logback.core.rolling.SizeAndTimeBasedRollingPolicy;
+import ch.qos.logback.core.util.FileSize;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.storage.StartupException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Iterator;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The configuration of the log's destination and format from the broker's settings. Until it is applied,
+ * {@code logback.xml} logs to the console.
+ */
+public final class Logging {
+    private static final long FILE_BYTES_MAX = 64L << 20;
+    private static final long ALL_FILES_BYTES_MAX = 1L << 30;
+    private static final int DAYS_KEPT = 14;
+
+    private Logging() {}
+
+    /** Configures logging for a process that runs only this broker. */
+    public static void configure(BrokerSettings settings) {
+        // Otherwise the broker is embedded in an application with its own logging backend.
+        if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
+            configure(settings, context);
+            OpenTelemetryLog.install();
+        }
+    }
+
+    static void configure(BrokerSettings settings, LoggerContext context) {
+        // Used by the patterns here and in logback.xml.
+        context.putProperty("broker", Integer.toString(settings.brokerId()));
+        boolean json = settings.logFormat() == BrokerSettings.LogFormat.JSON;
+        if (json) {
+            Logger root = context.getLogger(Logger.ROOT_LOGGER_NAME);
+            for (Iterator<Appender<ILoggingEvent>> appenders = root.iteratorForAppenders(); appenders.hasNext(); ) {
+                if (appenders.next() instanceof ConsoleAppender<ILoggingEvent> console) {
+                    console.setEncoder(started(new JsonLinesEncoder(settings.brokerId()), context));
+                }
+            }
+        }
+        settings.logFile()
+                .ifPresent(file -> addFileAppender(
+                        file, context, json ? new JsonLinesEncoder(settings.brokerId()) : new PatternLayoutEncoder()));
+    }
+
+    /** Opens a rolling file for audit lines. It has its own context, so that no change of a log level affects it. */
+    static AuditOutput openAuditFile(Path file) {
+        LoggerContext context = new LoggerContext();
+        context.setMDCAdapter(new LogbackMDCAdapter());
+        context.start();
+        PatternLayoutEncoder lines = new PatternLayoutEncoder();
+        lines.setPattern("%msg%n");
+        lines.setCharset(StandardCharsets.UTF_8);
+        Appender<ILoggingEvent> appender =
+                rolling(file, FILE_BYTES_MAX, ALL_FILES_BYTES_MAX, context, started(lines, context));
+        if (!appender.isStarted()) {
+            context.stop();
+            throw new StartupException("Cannot write the audit log to " + file
+                    + ". Check the directory and its permissions, or change millrace.security.audit-file");
+        }
+        Logger logger = context.getLogger(AuditOutput.LOGGER_NAME);
+        logger.addAppender(appender);
+        return new AuditOutput(logger, context::stop);
+    }
+
+    private static void addFileAppender(Path file, LoggerContext context, Encoder<ILoggingEvent> encoder) {
+        if (encoder instanceof PatternLayoutEncoder text) {
+            text.setPattern("%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level [broker %property{broker}] %logger{0} %msg"
+                    + "%replace( trace_id=%X{trace_id}){' trace_id=$', ''}%n");
+        }
+        Appender<ILoggingEvent> appender =
+                rolling(file, FILE_BYTES_MAX, ALL_FILES_BYTES_MAX, context, started(encoder, context));
+        if (appender.isStarted()) {
+            context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(appender);
+        } else {
+            context.getLogger(Logging.class)
+                    .warn("millrace.log-file: cannot write to {}; file logging is disabled", file);
+        }
+    }
+
+    /** Creates an appender that rolls daily and at a size limit. Old files are limited by age and by total size. */
+    static RollingFileAppender<ILoggingEvent> rolling(
+            Path file,
+            long fileBytesMax,
+            long allFilesBytesMax,
+            LoggerContext context,
+            Encoder<ILoggingEvent> encoder) {
+        RollingFileAppender<ILoggingEvent> appender = new RollingFileAppender<>();
+        appender.setContext(context);
+        appender.setName("FILE");
+        appender.setFile(file.toString());
+
+        SizeAndTimeBasedRollingPolicy<ILoggingEvent> rolling = new SizeAndTimeBasedRollingPolicy<>();
+        rolling.setContext(context);
+        rolling.setParent(appender);
+        rolling.setFileNamePattern(file + ".%d{yyyy-MM-dd}.%i");
+        rolling.setMaxFileSize(new FileSize(fileBytesMax));
+        rolling.setMaxHistory(DAYS_KEPT);
+        rolling.setTotalSizeCap(new FileSize(allFilesBytesMax));
+        rolling.start();
+
+        appender.setRollingPolicy(rolling);
+        appender.setEncoder(encoder);
+        appender.start();
+        return appender;
+    }
+
+    private static Encoder<ILoggingEvent> started(Encoder<ILoggingEvent> encoder, LoggerContext context) {
+        encoder.setContext(context);
+        encoder.start();
+        return encoder;
+    }
+}

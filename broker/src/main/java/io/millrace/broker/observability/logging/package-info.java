@@ -1,7 +1,0 @@
-/**
- * The configuration of the broker's log output, as plain text or JSON lines. Start with {@code Logging}.
- */
-@NullMarked
-package io.millrace.broker.observability.logging;
-
-import org.jspecify.annotations.NullMarked;

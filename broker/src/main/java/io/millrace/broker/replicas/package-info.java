@@ -1,8 +1,0 @@
-/**
- * The lifecycle of the replicas on this broker. Start with {@code ReplicaManager}, which starts and deletes replicas to
- * match the metadata. {@code LeaderEvacuator} transfers their leadership away when the broker shuts down or is drained.
- */
-@NullMarked
-package io.millrace.broker.replicas;
-
-import org.jspecify.annotations.NullMarked;

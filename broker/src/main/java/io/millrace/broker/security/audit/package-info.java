@@ -1,5 +1,0 @@
-/** The audit log, which records authentication failures, denials and administrative changes. */
-@NullMarked
-package io.millrace.broker.security.audit;
-
-import org.jspecify.annotations.NullMarked;

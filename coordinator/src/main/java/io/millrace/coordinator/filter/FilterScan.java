@@ -1,0 +1,135 @@
+package io.millrace.coordinator.filter;
+
+import com.google.protobuf.ByteString;
+import com.google.re2j.Pattern;
+import dev.cel.common.ast.CelExpr;
+import dev.cel.runtime.CelEvaluationException;
+import dev.cel.runtime.CelLateFunctionBindings;
+import dev.cel.runtime.CelRuntime.CelFunctionBinding;
+import io.millrace.coordinator.filter.RecordFilter.Result;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The evaluation of a filter on the records of one read, with a cost limit for each record and one for the read. Not
+ * thread-safe.
+ *
+ * <p>CEL-Java can limit only loop iterations, but a few iterations can build a value of exponential size. This class
+ * therefore charges every intermediate value by its deep size, before an operator receives it. That covers all
+ * operators that take linear time and memory. The others are charged separately, also in advance. One unit of cost
+ * corresponds to one character.
+ */
+public final class FilterScan {
+    private static final long RECORD_COST_MAX = 10_000_000;
+    private static final long SCAN_COST_MAX = 30_000_000;
+    private static final int STEP_COST = 1_000;
+    private static final int ELEMENT_COST = 20;
+    private static final int PATTERN_INSTRUCTION_COST = 4;
+
+    /** An {@link Error}, because the interpreter catches exceptions in loops and logical operators, and continues. */
+    private static final class CostLimitError extends Error {
+        CostLimitError() {
+            super(null, null, false, false);
+        }
+    }
+
+    private final @Nullable FilterProgram program;
+    private @Nullable CelLateFunctionBindings functions;
+    private long recordCost;
+    private long scanCost;
+    private int failures;
+
+    FilterScan(@Nullable FilterProgram program) {
+        this.program = program;
+    }
+
+    /** Evaluates a record. The result does not depend on earlier records, even if the scan is exhausted. */
+    public Result test(StoredRecord record) {
+        if (program == null) {
+            return Result.MATCH;
+        }
+        recordCost = 0;
+        RecordVariables variables = new RecordVariables(record);
+        Result result = evaluate(program, variables);
+        scanCost += Math.min(recordCost, RECORD_COST_MAX) + variables.decodedBytes();
+        failures += result == Result.FAILED ? 1 : 0;
+        return result;
+    }
+
+    /**
+     * Returns whether the read has used its share of CPU time. The caller should then leave the remaining records to
+     * the next read. False before the first record, so every read makes progress.
+     */
+    public boolean isExhausted() {
+        return scanCost >= SCAN_COST_MAX;
+    }
+
+    /** Returns the number of records with the result {@code FAILED}. */
+    public int failures() {
+        return failures;
+    }
+
+    @SuppressWarnings("Immutable") // The bindings belong to this scan, and are not shared through the runtime.
+    private Result evaluate(FilterProgram program, RecordVariables variables) {
+        if (functions == null) {
+            functions = CelLateFunctionBindings.from(
+                    CelFunctionBinding.from("contains_string", String.class, String.class, this::contains),
+                    CelFunctionBinding.from("matches_string", String.class, String.class, this::matches),
+                    CelFunctionBinding.from("matches", String.class, String.class, this::matches));
+        }
+        try {
+            Object outcome =
+                    program.executable().trace(variables, functions, (node, value) -> onStep(program, node, value));
+            if (outcome instanceof Boolean matches) {
+                return matches ? Result.MATCH : Result.NO_MATCH;
+            }
+            return Result.FAILED;
+        } catch (CelEvaluationException | RuntimeException | CostLimitError e) {
+            return Result.FAILED;
+        }
+    }
+
+    private void onStep(FilterProgram program, CelExpr node, Object value) {
+        charge(STEP_COST);
+        if (value instanceof String text && program.isParsed(node)) {
+            charge((long) text.length() * text.length());
+        } else if (!(value instanceof Map && program.isSelectOperand(node))) {
+            chargeSize(value);
+        }
+    }
+
+    private void chargeSize(Object value) {
+        charge(ELEMENT_COST);
+        if (value instanceof String text) {
+            charge(text.length());
+        } else if (value instanceof ByteString bytes) {
+            charge(bytes.size());
+        } else if (value instanceof Collection<?> elements) {
+            elements.forEach(this::chargeSize);
+        } else if (value instanceof Map<?, ?> map) {
+            chargeSize(map.keySet());
+            chargeSize(map.values());
+        }
+    }
+
+    private boolean contains(String text, String part) {
+        charge((long) text.length() * part.length());
+        return text.contains(part);
+    }
+
+    private boolean matches(String text, String literal) {
+        Pattern pattern = Objects.requireNonNull(program).pattern(literal);
+        charge((text.length() + 1L) * pattern.programSize() * PATTERN_INSTRUCTION_COST);
+        return pattern.matcher(text).find();
+    }
+
+    private void charge(long cost) {
+        recordCost += cost;
+        if (recordCost > RECORD_COST_MAX) {
+            throw new CostLimitError();
+        }
+    }
+}

@@ -1,0 +1,88 @@
+package io.millrace.coordinator.filter;
+
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A compiled CEL expression that selects records. Its result depends only on the record, so all brokers agree on it.
+ * Immutable and thread-safe. Compilation and evaluation are CPU-bound, and must not run on an I/O or actor thread.
+ */
+public final class RecordFilter {
+    /** The maximum length of an expression, in characters. */
+    public static final int LENGTH_MAX = 2_048;
+
+    /** The filter of the empty expression, which matches every record. */
+    public static final RecordFilter ALL = new RecordFilter(null);
+
+    private static final int CACHE_SIZE_MAX = 128;
+    /** A compiled filter can take more than 1 KiB of heap for each character of its expression. */
+    private static final int CACHE_CHARACTERS_MAX = 16 * LENGTH_MAX;
+
+    private static final Map<String, RecordFilter> CACHE =
+            Collections.synchronizedMap(new LinkedHashMap<>(16, 0.75f, true));
+
+    /** The outcome for one record. */
+    public enum Result {
+        MATCH,
+        NO_MATCH,
+        /** The expression failed or exceeded the cost limit. The caller skips the record and counts it. */
+        FAILED
+    }
+
+    private final @Nullable FilterProgram program;
+
+    private RecordFilter(@Nullable FilterProgram program) {
+        this.program = program;
+    }
+
+    /**
+     * Compiles an expression, or returns it from a cache of recently used ones.
+     *
+     * @throws io.millrace.node.error.ApiException with {@code InvalidRequest} for the field {@code filter}, which
+     *     gives the line and column of the problem
+     */
+    public static RecordFilter compile(String expression) {
+        if (expression.isEmpty()) {
+            return ALL;
+        }
+        checkLength(expression);
+        RecordFilter filter = CACHE.get(expression);
+        if (filter == null) {
+            filter = new RecordFilter(new FilterProgram(expression)); // outside the cache's lock
+            cache(expression, filter);
+        }
+        return filter;
+    }
+
+    private static void cache(String expression, RecordFilter filter) {
+        synchronized (CACHE) {
+            CACHE.put(expression, filter);
+            while (CACHE.size() > CACHE_SIZE_MAX
+                    || CACHE.keySet().stream().mapToInt(String::length).sum() > CACHE_CHARACTERS_MAX) {
+                CACHE.remove(CACHE.keySet().iterator().next());
+            }
+        }
+    }
+
+    /** Throws like {@link #compile} if the expression is too long. Cheap enough for any thread. */
+    public static void checkLength(String expression) {
+        if (expression.length() > LENGTH_MAX) {
+            String problem = "the expression has " + expression.length() + " characters; the limit is " + LENGTH_MAX;
+            throw new ApiError.InvalidRequest("filter", problem).asException();
+        }
+    }
+
+    /** Starts the evaluation of the records of one read. */
+    public FilterScan scan() {
+        return new FilterScan(program);
+    }
+
+    /** Evaluates a single record. A loop over records must use {@link #scan}, which also bounds their total cost. */
+    public Result test(StoredRecord record) {
+        return scan().test(record);
+    }
+}

@@ -1,0 +1,64 @@
+package io.millrace.coordinator.group;
+
+import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.group.assign.AssignorRegistry;
+import io.millrace.coordinator.group.state.CoordinatorRecord;
+import io.millrace.coordinator.group.state.GroupCommand;
+import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupStateMachine;
+import io.millrace.coordinator.group.state.GroupTable;
+import io.millrace.coordinator.runtime.CoordinatorJson;
+import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.security.Authorizer;
+import io.millrace.protocol.TopicName;
+
+/**
+ * The definition of the group coordinator for the coordinator runtime.
+ *
+ * @param authorizer limits a pattern subscription to the topics that its subscriber may read
+ */
+public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer)
+        implements CoordinatorType<GroupCommand, CoordinatorRecord, GroupReply> {
+    static final CoordinatorJson<GroupCommand, GroupReply> MESSAGES =
+            new CoordinatorJson<>(GroupCommand.class, GroupReply.class, ClassicCommand.class, ClassicReply.class);
+    private static final GroupRecordCodec RECORDS = new GroupRecordCodec();
+
+    @Override
+    public String topic() {
+        return TopicName.GROUPS;
+    }
+
+    @Override
+    public RecordCodec<CoordinatorRecord> records() {
+        return RECORDS;
+    }
+
+    @Override
+    public CoordinatorJson<GroupCommand, GroupReply> messages() {
+        return MESSAGES;
+    }
+
+    @Override
+    public GroupReply rejected(ApiError error) {
+        return new GroupReply.Rejected(error);
+    }
+
+    @Override
+    public Loader<GroupCommand, CoordinatorRecord, GroupReply> newLoader() {
+        GroupTable table = new GroupTable();
+        return new Loader<>() {
+            @Override
+            public void replay(CoordinatorRecord record) {
+                table.apply(record);
+            }
+
+            @Override
+            public GroupStateMachine finish(long nowMillis) {
+                return new GroupStateMachine(table, assignors, authorizer, limits, nowMillis);
+            }
+        };
+    }
+}

@@ -1,0 +1,228 @@
+package io.millrace.coordinator.group.classic;
+
+import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicCommand.IdSource;
+import io.millrace.coordinator.classic.ClassicCommand.Identity;
+import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.classic.ClassicGroupMetadata;
+import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/**
+ * The classic groups of one coordinator that have members. This class admits members within the limits, and schedules
+ * the groups' timeouts. All times are milliseconds on the coordinator's monotonic clock. Not thread-safe.
+ */
+public final class ClassicGroups {
+    /** The limit on the members' metadata in one group. With the assignments, it must fit into one log record. */
+    public static final int GROUP_METADATA_BYTES_MAX = 1 << 20;
+    /** The limit on the assignments of one group. */
+    public static final int GROUP_ASSIGNMENT_BYTES_MAX = 1 << 20;
+    /** The limit on the metadata and assignments of all groups together. */
+    static final long COORDINATOR_BYTES_MAX = 32 << 20;
+    /** The limit on the member ids that were offered and not used yet. The oldest offer is withdrawn first. */
+    static final int OFFERED_IDS_MAX = 10_000;
+
+    private record OfferedId(String group, String memberId) {}
+
+    /** A group with the values that are currently recorded for it in {@link #schedule} and {@link #totalBytes}. */
+    private record Entry(String name, ClassicGroup group, long deadlineMillis, Owner owner, long bytes) {}
+
+    private final int membersMax;
+    private final long initialDelayMillis;
+    private final Map<String, Entry> groups = new HashMap<>();
+    private final TreeSet<Entry> schedule =
+            new TreeSet<>(Comparator.comparingLong(Entry::deadlineMillis).thenComparing(Entry::name));
+    /** The expiry time of each offered id, oldest offer first. */
+    private final Map<OfferedId, Long> offeredIds = new LinkedHashMap<>();
+
+    /** A group counts against the fair share of its oldest member. */
+    private final Capacity totalBytes = new Capacity("classic_group_bytes", COORDINATOR_BYTES_MAX);
+
+    /**
+     * Creates a state machine without groups.
+     *
+     * @param initialDelayMillis how long the first rebalance of an empty group waits for another member
+     */
+    public ClassicGroups(int membersMax, long initialDelayMillis) {
+        this.membersMax = membersMax;
+        this.initialDelayMillis = initialDelayMillis;
+    }
+
+    /** Takes over a group from the log. Its timeouts start at {@code sinceMillis}. */
+    public void load(String name, ClassicGroupMetadata stored, long sinceMillis) {
+        track(name, new ClassicGroup(name, stored, initialDelayMillis, sinceMillis));
+    }
+
+    /** Returns the current state of a group, or empty if it has no members. */
+    public Optional<ClassicGroupMetadata> describe(String name) {
+        return Optional.ofNullable(groups.get(name)).map(entry -> entry.group().metadata());
+    }
+
+    public Capacity capacity() {
+        return totalBytes;
+    }
+
+    /** Returns the principals of a group's members. */
+    public Stream<Owner> owners(String name) {
+        return Stream.ofNullable(groups.get(name))
+                .flatMap(entry -> entry.group().owners());
+    }
+
+    /** Returns whether the member id or the instance id belongs to another principal than the caller. */
+    public boolean isForeign(String name, Identity identity, Owner caller) {
+        Entry entry = groups.get(name);
+        return entry != null && entry.group().isForeign(identity, caller);
+    }
+
+    public int memberCount(String name) {
+        Entry entry = groups.get(name);
+        return entry == null ? 0 : entry.group().size();
+    }
+
+    /**
+     * Handles a request. The response to a join or sync may come in a later call.
+     *
+     * @param lastGeneration the generation after which the group continues if it has no members
+     */
+    public void handle(
+            String name,
+            int lastGeneration,
+            long requestId,
+            ClassicCommand command,
+            long nowMillis,
+            ClassicOutput out) {
+        Entry entry = groups.get(name);
+        ClassicGroup group = entry != null
+                ? entry.group()
+                : new ClassicGroup(name, ClassicGroupMetadata.empty(lastGeneration), initialDelayMillis, nowMillis);
+        if (command instanceof ClassicCommand.Heartbeat heartbeat) {
+            ClassicError error = group.heartbeat(heartbeat.sender(), heartbeat.generation(), nowMillis);
+            out.respond(requestId, new ClassicReply.Status(error));
+            return; // a heartbeat only postpones a deadline, so the schedule remains valid
+        } else if (command instanceof ClassicCommand.Join join) {
+            ClassicError error = admit(name, group, join, nowMillis);
+            if (error == ClassicError.NONE) {
+                group.join(requestId, join, nowMillis, out);
+            } else {
+                out.respond(requestId, new ClassicReply.Status(error));
+            }
+        } else if (command instanceof ClassicCommand.Sync sync) {
+            long bytesMax =
+                    Math.min(GROUP_ASSIGNMENT_BYTES_MAX, entry == null ? 0 : totalBytes.available(entry.owner()));
+            group.sync(requestId, sync, bytesMax, nowMillis, out);
+        } else if (command instanceof ClassicCommand.Leave leave) {
+            List<ClassicError> errors = new ArrayList<>(group.leave(leave.members(), nowMillis, out));
+            for (int i = 0; i < errors.size(); i++) {
+                if (offeredIds.remove(new OfferedId(name, leave.members().get(i).memberId())) != null) {
+                    errors.set(i, ClassicError.NONE);
+                }
+            }
+            out.respond(requestId, new ClassicReply.Left(errors));
+        }
+        group.flush(out);
+        track(name, group);
+    }
+
+    private ClassicError admit(String name, ClassicGroup group, ClassicCommand.Join join, long nowMillis) {
+        ClassicMember member = join.member();
+        OfferedId id = new OfferedId(name, member.id());
+        boolean wasOffered = !member.isStatic() && nowMillis < offeredIds.getOrDefault(id, Long.MIN_VALUE);
+        if (join.idSource() == IdSource.CLIENT && !wasOffered) {
+            ClassicError error = group.checkMember(new Identity(member.id(), member.instanceId()));
+            if (error != ClassicError.NONE) {
+                return error;
+            }
+        }
+        ClassicMember before = group.predecessor(member);
+        long growth = member.sizeBytes() - (before == null ? 0 : before.sizeBytes());
+        if (before != null && !before.instanceId().equals(member.instanceId())) {
+            return ClassicError.FENCED_INSTANCE_ID;
+        } else if (!group.supports(join)) {
+            return ClassicError.INCONSISTENT_GROUP_PROTOCOL;
+        } else if ((before == null && group.size() >= membersMax)
+                || group.memberBytes() + growth > GROUP_METADATA_BYTES_MAX
+                || growth > totalBytes.available(group.owners().findFirst().orElse(member.owner()))) {
+            return ClassicError.GROUP_MAX_SIZE_REACHED;
+        } else if (join.idSource() == IdSource.OFFERED && !member.isStatic() && before == null) {
+            offeredIds.put(id, nowMillis + member.sessionTimeoutMillis());
+            if (offeredIds.size() > OFFERED_IDS_MAX) {
+                offeredIds.remove(offeredIds.keySet().iterator().next());
+            }
+            return ClassicError.MEMBER_ID_REQUIRED;
+        }
+        offeredIds.remove(id);
+        return ClassicError.NONE;
+    }
+
+    /** Returns whether all members have requested their assignment for the current generation. */
+    public boolean hasSynced(String name) {
+        Entry entry = groups.get(name);
+        return entry == null || entry.group().hasSynced();
+    }
+
+    /** Starts a rebalance if the group is stable. */
+    public void rebalance(String name, long nowMillis, ClassicOutput out) {
+        Entry entry = groups.get(name);
+        if (entry != null) {
+            entry.group().rebalance(nowMillis, out);
+            entry.group().flush(out);
+            track(name, entry.group());
+        }
+    }
+
+    /** Checks that a member may commit offsets. As in Kafka, a commit also renews the session. */
+    public ClassicError checkCommit(String name, Identity sender, int generation, long nowMillis) {
+        Entry entry = groups.get(name);
+        return entry == null
+                ? ClassicError.UNKNOWN_MEMBER_ID
+                : entry.group().checkCommit(sender, generation, nowMillis);
+    }
+
+    /** Returns the earliest time at which {@link #expire} may have work to do. */
+    public OptionalLong nextDeadlineMillis() {
+        return schedule.isEmpty()
+                ? OptionalLong.empty()
+                : OptionalLong.of(schedule.first().deadlineMillis());
+    }
+
+    /** Applies the session, rebalance and sync timeouts, and ends initial delays. */
+    public void expire(long nowMillis, ClassicOutput out) {
+        while (!schedule.isEmpty() && schedule.first().deadlineMillis() <= nowMillis) {
+            Entry due = schedule.first();
+            due.group().expire(nowMillis, out);
+            due.group().flush(out);
+            track(due.name(), due.group());
+        }
+    }
+
+    private void track(String name, ClassicGroup group) {
+        Entry before = groups.remove(name);
+        if (before != null) {
+            schedule.remove(before);
+            totalBytes.add(before.owner(), -before.bytes());
+        }
+        if (group.size() > 0) {
+            Entry entry = new Entry(
+                    name,
+                    group,
+                    group.nextDeadlineMillis(),
+                    group.owners().findFirst().orElseThrow(),
+                    group.memberBytes() + group.assignmentBytes());
+            groups.put(name, entry);
+            schedule.add(entry);
+            totalBytes.add(entry.owner(), entry.bytes());
+        }
+    }
+}

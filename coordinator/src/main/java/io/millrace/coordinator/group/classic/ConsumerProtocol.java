@@ -1,0 +1,127 @@
+package io.millrace.coordinator.group.classic;
+
+import io.millrace.protocol.Bytes;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+import java.util.function.Function;
+
+/**
+ * The encoding of subscriptions and assignments in the protocol type {@code consumer}. It is used to describe groups,
+ * and to share partitions with KIP-848 members. Later versions only append fields. Clients write these bytes, so they
+ * may be malformed.
+ */
+public final class ConsumerProtocol {
+    public static final String PROTOCOL_TYPE = "consumer";
+
+    /** The partitions of one topic in an assignment. */
+    public record AssignedTopic(String topic, List<Integer> partitions) {}
+
+    private ConsumerProtocol() {}
+
+    /** Returns the topics of a subscription, or empty if it is malformed. */
+    public static Optional<List<String>> subscription(Bytes metadata) {
+        return read(metadata, in -> array(in, ConsumerProtocol::string));
+    }
+
+    /** Returns the partitions of an assignment, or empty if it is malformed. */
+    public static Optional<List<AssignedTopic>> assignment(Bytes assignment) {
+        return read(assignment, ConsumerProtocol::partitions);
+    }
+
+    /** Returns the partitions that a subscription reports as owned, or empty if it has version 0 or is malformed. */
+    public static Optional<List<AssignedTopic>> owned(Bytes metadata) {
+        return read(metadata, in -> {
+            array(in, ConsumerProtocol::string);
+            int userDataBytes = Math.max(0, in.getInt());
+            return partitions(in.position(in.position() + Math.min(userDataBytes, in.remaining())));
+        });
+    }
+
+    public static boolean hasUserData(Bytes assignment) {
+        return read(assignment, in -> {
+                    partitions(in);
+                    return in.getInt() > 0;
+                })
+                .orElse(false);
+    }
+
+    /** Removes partitions from an assignment, and keeps its other fields. A malformed assignment becomes empty. */
+    public static Bytes without(Bytes assignment, BiPredicate<String, Integer> removed) {
+        return read(assignment, in -> {
+                    List<AssignedTopic> topics = partitions(in);
+                    topics.forEach(one -> one.partitions().removeIf(number -> removed.test(one.topic(), number)));
+                    topics.removeIf(one -> one.partitions().isEmpty());
+                    byte[] kept = writeAssignment(topics).toByteArray();
+                    return Bytes.wrap(ByteBuffer.allocate(kept.length + in.remaining())
+                            .putShort(in.getShort(assignment.unsafeOffset()))
+                            .put(kept, Short.BYTES, kept.length - Short.BYTES - Integer.BYTES)
+                            .put(in)
+                            .flip());
+                })
+                .orElse(Bytes.EMPTY);
+    }
+
+    private static List<AssignedTopic> partitions(ByteBuffer buffer) {
+        return array(buffer, in -> new AssignedTopic(string(in), array(in, ByteBuffer::getInt)));
+    }
+
+    public static Bytes writeSubscription(Collection<String> topics) {
+        return write(
+                topics.stream()
+                        .map(topic -> new AssignedTopic(topic, List.of()))
+                        .toList(),
+                false);
+    }
+
+    public static Bytes writeAssignment(List<AssignedTopic> topics) {
+        return write(topics, true);
+    }
+
+    /** Writes version 0 without user data. Topic names are ASCII. */
+    private static Bytes write(List<AssignedTopic> topics, boolean withPartitions) {
+        int bytesMax = 10
+                + topics.stream()
+                        .mapToInt(one ->
+                                6 + one.topic().length() + 4 * one.partitions().size())
+                        .sum();
+        ByteBuffer out = ByteBuffer.allocate(bytesMax).putShort((short) 0).putInt(topics.size());
+        for (AssignedTopic one : topics) {
+            out.putShort((short) one.topic().length()).put(one.topic().getBytes(StandardCharsets.US_ASCII));
+            if (withPartitions) {
+                out.putInt(one.partitions().size());
+                one.partitions().forEach(out::putInt);
+            }
+        }
+        return Bytes.wrap(out.putInt(-1).flip());
+    }
+
+    private static <T> Optional<T> read(Bytes bytes, Function<ByteBuffer, T> fields) {
+        ByteBuffer in = ByteBuffer.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
+        try {
+            in.getShort(); // the version
+            return Optional.of(fields.apply(in));
+        } catch (BufferUnderflowException e) {
+            return Optional.empty();
+        }
+    }
+
+    private static <T> List<T> array(ByteBuffer in, Function<ByteBuffer, T> element) {
+        List<T> elements = new ArrayList<>();
+        for (int count = in.getInt(); count > 0; count--) {
+            elements.add(element.apply(in));
+        }
+        return elements;
+    }
+
+    private static String string(ByteBuffer in) {
+        byte[] ascii = new byte[Short.toUnsignedInt(in.getShort())];
+        in.get(ascii);
+        return new String(ascii, StandardCharsets.US_ASCII);
+    }
+}

@@ -1,0 +1,211 @@
+package io.millrace.coordinator.group.state;
+
+import io.millrace.coordinator.group.state.GroupCommand.ConsumerHeartbeat;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.PartitionKey;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/**
+ * Kafka's consumer protocol (KIP-848), on top of the members, sessions and target assignments of
+ * {@link GroupMembership}. A member moves towards its target only in its own heartbeats.
+ *
+ * <p><b>Why two members never own the same partition.</b> A partition is granted only when no member holds it.
+ *
+ * <ul>
+ *   <li>Every grant and every join gets a new member epoch. It needs a write, so a deposed coordinator cannot make one.
+ *   <li>A revocation keeps the epoch, so that the member can still commit. Only a heartbeat that has the current epoch
+ *       and lists the owned partitions confirms it. Such a member knows of all its grants.
+ *   <li>An epoch has at most one revocation, and a member with the current epoch receives the assignment only during
+ *       that revocation. An outdated coordinator therefore cannot return a partition that the member has released.
+ * </ul>
+ *
+ * <p>Unlike a native member, a Kafka consumer keeps fetching after it has been removed, until a heartbeat fails. Only
+ * its commits are fenced. The two kinds of members therefore cannot share a group.
+ */
+final class KafkaConsumerMembership {
+    private static final MemberSettings NO_SETTINGS =
+            new MemberSettings(Collections.emptySortedSet(), "", "", "", "", 0, 0, Optional.empty());
+
+    private final GroupTable table;
+    private final GroupMembership members;
+    private final SessionTracker sessions;
+    private final MixedGroups mixed;
+
+    KafkaConsumerMembership(GroupTable table, GroupMembership members, MixedGroups mixed) {
+        this.mixed = mixed;
+        this.table = table;
+        this.members = members;
+        this.sessions = members.sessions();
+    }
+
+    GroupReply heartbeat(ConsumerHeartbeat heartbeat, DecisionBuilder decision) {
+        SessionTracker.Key key = new SessionTracker.Key(heartbeat.group(), heartbeat.memberId());
+        Optional<Member> found = member(key).filter(member -> !member.temporarilyLeft());
+        Optional<ApiError> problem = checkIdentity(heartbeat, found)
+                .or(() -> found.isPresent() ? renew(key, heartbeat, found.get(), decision) : join(heartbeat, decision));
+        if (problem.isPresent()) {
+            return new GroupReply.Rejected(problem.get());
+        }
+        if (found.isEmpty()) {
+            mixed.replaceClassicInstance(key.group(), heartbeat.changes().instanceId(), decision);
+        }
+        Member member = member(key).orElseThrow();
+        if (heartbeat.epoch() == 0 || heartbeat.epoch() == member.epoch()) {
+            member = reconcile(key, heartbeat, member, decision);
+        }
+        return new GroupReply.ConsumerAssigned(
+                members.assignmentOf(member),
+                member.epoch() != heartbeat.epoch() || !member.revoking().isEmpty(),
+                table.timeouts(key.group()));
+    }
+
+    private Optional<Member> member(SessionTracker.Key key) {
+        return table.group(key.group()).flatMap(group -> group.member(key.memberId()));
+    }
+
+    private Optional<ApiError> checkIdentity(ConsumerHeartbeat heartbeat, Optional<Member> found) {
+        String instanceId = heartbeat.changes().instanceId();
+        if (heartbeat.epoch() == 0) {
+            return members.checkProtocol(heartbeat.group(), true);
+        } else if (found.filter(Member::isKafkaConsumer).isEmpty()) {
+            return Optional.of(members.instance(heartbeat.group(), instanceId)
+                    .filter(other -> !instanceId.isEmpty() && !other.getKey().equals(heartbeat.memberId()))
+                    .<ApiError>map(other -> new ApiError.InstanceIdInUse(heartbeat.group(), instanceId, other.getKey()))
+                    .orElseGet(() -> new ApiError.UnknownMember(heartbeat.group(), heartbeat.memberId())));
+        }
+        Member member = found.get();
+        return heartbeat.epoch() == member.epoch() || hasMissedResponse(heartbeat, member)
+                ? Optional.empty()
+                : Optional.of(new ApiError.FencedMemberEpoch(
+                        heartbeat.group(), heartbeat.memberId(), heartbeat.epoch(), member.epoch()));
+    }
+
+    /** Returns whether the member is one epoch behind, and claims no partition that it does not hold. */
+    private boolean hasMissedResponse(ConsumerHeartbeat heartbeat, Member member) {
+        return heartbeat.epoch() == member.kafkaConsumer().orElseThrow().previousEpoch()
+                && heartbeat.epoch()
+                        >= sessions.seenEpoch(new SessionTracker.Key(heartbeat.group(), heartbeat.memberId()))
+                && member.heldSince().keySet().containsAll(heartbeat.owned().orElse(Set.of()));
+    }
+
+    private Optional<ApiError> join(ConsumerHeartbeat heartbeat, DecisionBuilder decision) {
+        return members.add(
+                heartbeat.group(),
+                heartbeat.memberId(),
+                settings(heartbeat, NO_SETTINGS),
+                Optional.of(new Member.KafkaConsumer(
+                        heartbeat.clientId(), heartbeat.client().host(), 0)),
+                decision);
+    }
+
+    /**
+     * Renews the session and applies the changed settings. A member that joins again keeps its partitions, because the
+     * request may be a delayed duplicate.
+     */
+    private Optional<ApiError> renew(
+            SessionTracker.Key key, ConsumerHeartbeat heartbeat, Member member, DecisionBuilder decision) {
+        MemberSettings settings = settings(heartbeat, heartbeat.epoch() == 0 ? NO_SETTINGS : member.settings());
+        if (!settings.equals(member.settings())) {
+            Optional<ApiError> problem = members.validate(settings, member.settings());
+            if (problem.isPresent()) {
+                return problem;
+            }
+            decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), member.with(settings)));
+            members.updateTargets(table.group(key.group()).orElseThrow(), decision);
+        }
+        sessions.renew(key, decision.nowMillis + settings.sessionTimeoutMillis());
+        sessions.observeEpoch(key, heartbeat.epoch());
+        return Optional.empty();
+    }
+
+    /** Returns the settings after a heartbeat, in which an absent value means that it is unchanged. */
+    private MemberSettings settings(ConsumerHeartbeat heartbeat, MemberSettings before) {
+        GroupCommand.SettingsChanges changes = heartbeat.changes();
+        String pattern = changes.pattern().orElse(before.pattern());
+        long override = table.timeouts(heartbeat.group()).sessionMillis();
+        return new MemberSettings(
+                changes.topics().orElse(before.topics()),
+                pattern,
+                changes.instanceId().isEmpty() ? before.instanceId() : changes.instanceId(),
+                changes.rack().orElse(before.rack()),
+                changes.assignor().orElse(before.assignor()),
+                override > 0 ? override : heartbeat.sessionTimeoutMillis(),
+                changes.rebalanceTimeoutMillis().orElse(before.rebalanceTimeoutMillis()),
+                pattern.isEmpty() ? Optional.empty() : Optional.of(heartbeat.client()));
+    }
+
+    /** Takes the next step towards the member's target: completes a revocation, starts one, or grants partitions. */
+    private Member reconcile(
+            SessionTracker.Key key, ConsumerHeartbeat heartbeat, Member member, DecisionBuilder decision) {
+        boolean joins = heartbeat.epoch() == 0;
+        SortedMap<PartitionKey, Long> owned = member.ownedSince();
+        SortedMap<PartitionKey, Long> revoking = member.revokingSince();
+        boolean released = !joins
+                && !revoking.isEmpty()
+                && heartbeat
+                        .owned()
+                        .filter(claimed -> Collections.disjoint(claimed, revoking.keySet()))
+                        .isPresent();
+        boolean advances = joins || released;
+        boolean revokes = false;
+        if (released) {
+            revoking.clear();
+            sessions.finishRevocation(key);
+        }
+        if (revoking.isEmpty() && !owned.keySet().equals(member.target())) {
+            revoking.putAll(owned);
+            revoking.keySet().removeAll(member.target());
+            owned.keySet().retainAll(member.target());
+            revokes = !revoking.isEmpty();
+            if (revokes) {
+                sessions.startRevocation(key, member.settings(), decision.nowMillis);
+                sessions.acknowledgeRevocation(
+                        key, decision.nowMillis + member.settings().rebalanceTimeoutMillis());
+            } else {
+                advances |= grantFreePartitions(key, member.target(), owned, decision);
+            }
+        }
+        if (!advances && !revokes) {
+            return member;
+        }
+        Member changed = member.withOwned(owned, revoking, advances ? decision.newEpoch(key.group()) : member.epoch());
+        decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), changed));
+        return changed;
+    }
+
+    /** Adds the target's partitions that no other member holds to {@code owned}, and returns whether there were any. */
+    private boolean grantFreePartitions(
+            SessionTracker.Key key,
+            SortedSet<PartitionKey> target,
+            SortedMap<PartitionKey, Long> owned,
+            DecisionBuilder decision) {
+        ConsumerGroup group = table.group(key.group()).orElseThrow();
+        Map<PartitionKey, String> owners = group.owners();
+        Set<PartitionKey> wanted = new TreeSet<>(target);
+        wanted.removeIf(partition -> owned.containsKey(partition)
+                || !owners.getOrDefault(partition, key.memberId()).equals(key.memberId()));
+        Set<PartitionKey> granted = mixed.acquire(group, wanted, decision);
+        granted.forEach(partition -> owned.put(partition, decision.newEpoch(key.group())));
+        return !granted.isEmpty();
+    }
+
+    /**
+     * Checks the epoch of an offset commit. An earlier epoch is valid if the member has held all the committed
+     * partitions since then, so that a commit does not fail because it races with a grant.
+     */
+    static Optional<ApiError> checkCommit(
+            String group, String memberId, Member member, long epoch, Set<PartitionKey> committed) {
+        SortedMap<PartitionKey, Long> held = member.heldSince();
+        boolean stillHeld = epoch < member.epoch()
+                && committed.stream().allMatch(partition -> held.getOrDefault(partition, Long.MAX_VALUE) <= epoch);
+        return epoch == member.epoch() || stillHeld
+                ? Optional.empty()
+                : Optional.of(new ApiError.FencedMemberEpoch(group, memberId, epoch, member.epoch()));
+    }
+}

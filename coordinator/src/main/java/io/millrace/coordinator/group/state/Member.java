@@ -1,0 +1,125 @@
+package io.millrace.coordinator.group.state;
+
+import io.millrace.node.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * The coordinator's state of one member.
+ *
+ * <pre>
+ *          granted when no other             removed from                omitted from a heartbeat,
+ *          member holds it                   the target                  or timed out
+ *  target ───────────────────────▶ owned ───────────────▶ revoking ───────────────────────────▶ free
+ * </pre>
+ *
+ * @param epoch the group epoch at the last change of {@code owned}
+ * @param target the member's target assignment
+ * @param owned the partitions that the member may process, each with the epoch of its grant
+ * @param revoking the partitions that the member must release before another member gets them, each with the epoch of
+ *     its grant
+ * @param temporarilyLeft whether this static member has left temporarily; it keeps its target and owns nothing
+ * @param kafkaConsumer present if the member uses Kafka's consumer protocol (KIP-848) instead of the native one
+ */
+public record Member(
+        MemberSettings settings,
+        long epoch,
+        SortedSet<PartitionKey> target,
+        List<HeldPartition> owned,
+        List<HeldPartition> revoking,
+        boolean temporarilyLeft,
+        Optional<KafkaConsumer> kafkaConsumer) {
+    /**
+     * The additional state of a member that uses Kafka's consumer protocol.
+     *
+     * @param previousEpoch the epoch before the current one, which the member still has if it missed a response
+     */
+    public record KafkaConsumer(String clientId, String clientHost, long previousEpoch) {}
+
+    /**
+     * A partition that a member holds.
+     *
+     * @param grantEpoch the epoch in which it was granted
+     */
+    public record HeldPartition(PartitionKey partition, long grantEpoch) {}
+
+    public Member {
+        target = Collections.unmodifiableSortedSet(new TreeSet<>(target));
+        owned = List.copyOf(owned);
+        revoking = List.copyOf(revoking);
+    }
+
+    static Member joining(MemberSettings settings, long epoch, Optional<KafkaConsumer> kafkaConsumer) {
+        return new Member(settings, epoch, Collections.emptySortedSet(), List.of(), List.of(), false, kafkaConsumer);
+    }
+
+    Member with(MemberSettings changed) {
+        return new Member(changed, epoch, target, owned, revoking, temporarilyLeft, kafkaConsumer);
+    }
+
+    Member withTarget(SortedSet<PartitionKey> changed) {
+        return new Member(settings, epoch, changed, owned, revoking, temporarilyLeft, kafkaConsumer);
+    }
+
+    Member leftTemporarily() {
+        return new Member(settings, epoch, target, List.of(), List.of(), true, kafkaConsumer);
+    }
+
+    /** Returns a copy with a new assignment and epoch. */
+    Member withOwned(SortedMap<PartitionKey, Long> changed, SortedMap<PartitionKey, Long> toRevoke, long newEpoch) {
+        Optional<KafkaConsumer> consumer = kafkaConsumer.map(
+                known -> newEpoch == epoch ? known : new KafkaConsumer(known.clientId(), known.clientHost(), epoch));
+        return new Member(settings, newEpoch, target, toList(changed), toList(toRevoke), temporarilyLeft, consumer);
+    }
+
+    Member withRevoking(SortedMap<PartitionKey, Long> remaining) {
+        return new Member(settings, epoch, target, owned, toList(remaining), temporarilyLeft, kafkaConsumer);
+    }
+
+    public SortedMap<PartitionKey, Long> ownedSince() {
+        return toMap(owned);
+    }
+
+    public SortedMap<PartitionKey, Long> revokingSince() {
+        return toMap(revoking);
+    }
+
+    /** Returns the partitions that are owned or being revoked, each with the epoch of its grant. */
+    SortedMap<PartitionKey, Long> heldSince() {
+        SortedMap<PartitionKey, Long> held = ownedSince();
+        held.putAll(revokingSince());
+        return held;
+    }
+
+    /** Returns the estimated heap size of a member that has no partitions. */
+    static long heapBytes(Set<String> topics) {
+        return 2_048 + topics.stream().mapToLong(topic -> 80L + topic.length()).sum();
+    }
+
+    long heapBytes() {
+        return heapBytes(settings.topics()) + 128L * target.size();
+    }
+
+    boolean isKafkaConsumer() {
+        return kafkaConsumer.isPresent();
+    }
+
+    private static SortedMap<PartitionKey, Long> toMap(List<HeldPartition> held) {
+        SortedMap<PartitionKey, Long> map = new TreeMap<>();
+        held.forEach(one -> map.put(one.partition(), one.grantEpoch()));
+        return map;
+    }
+
+    private static List<HeldPartition> toList(SortedMap<PartitionKey, Long> held) {
+        List<HeldPartition> list = new ArrayList<>();
+        held.forEach((partition, grantEpoch) -> list.add(new HeldPartition(partition, grantEpoch)));
+        return list;
+    }
+}

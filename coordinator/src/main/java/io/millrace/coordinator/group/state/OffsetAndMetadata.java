@@ -1,0 +1,26 @@
+package io.millrace.coordinator.group.state;
+
+/**
+ * A group's committed position in a partition.
+ *
+ * @param offset the offset of the next record to read
+ * @param metadata an opaque string that the client stores with the offset
+ * @param leaderEpoch the leader epoch of the last record that was read, or -1 if the client sent none (KIP-320)
+ */
+public record OffsetAndMetadata(long offset, String metadata, int leaderEpoch) {
+    public static final int NO_LEADER_EPOCH = -1;
+
+    public OffsetAndMetadata(long offset, String metadata) {
+        this(offset, metadata, NO_LEADER_EPOCH);
+    }
+
+    /** Returns false for a negative offset. Kafka clients can store one, and the native API treats it as absent. */
+    public boolean isPosition() {
+        return offset >= 0;
+    }
+
+    /** Returns the estimated heap size of a stored offset. */
+    long heapBytes() {
+        return 128 + 2L * metadata.length();
+    }
+}

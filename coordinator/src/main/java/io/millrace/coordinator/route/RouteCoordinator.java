@@ -1,0 +1,114 @@
+package io.millrace.coordinator.route;
+
+import io.millrace.coordinator.route.state.RouteCommand;
+import io.millrace.coordinator.route.state.RouteCounts;
+import io.millrace.coordinator.route.state.RouteEffect;
+import io.millrace.coordinator.route.state.RouteRecord;
+import io.millrace.coordinator.route.state.RouteReply;
+import io.millrace.coordinator.route.state.RouteStateMachine;
+import io.millrace.coordinator.route.state.StepResult;
+import io.millrace.coordinator.runtime.CoordinatorJson;
+import io.millrace.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.TopicName;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** The definition of the route coordinator for the coordinator runtime. Thread-safe. */
+public final class RouteCoordinator implements CoordinatorType<RouteCommand, RouteRecord, RouteReply> {
+    private static final RouteRecordCodec RECORDS = new RouteRecordCodec();
+
+    private final CompletableFuture<RouteWorker> worker = new CompletableFuture<>();
+    private final Set<RouteStateMachine> loaded = ConcurrentHashMap.newKeySet();
+    private final AtomicReference<RouteCounts> counts = new AtomicReference<>(RouteCounts.NONE);
+
+    /** Supplies the worker, which needs the request routers and so is created later. Steps wait for it. */
+    public void connect(RouteWorker created) {
+        worker.complete(created);
+    }
+
+    /** Returns the outcomes that this broker has committed since it started. */
+    public RouteCounts counts() {
+        return Objects.requireNonNull(counts.get());
+    }
+
+    /** Returns the totals over all routes, or zeros if another broker coordinates them. */
+    public RouteStateMachine.Load load() {
+        return loaded.stream()
+                .map(RouteStateMachine::load)
+                .findAny()
+                .orElse(new RouteStateMachine.Load(0, 0, List.of()));
+    }
+
+    @Override
+    public String topic() {
+        return TopicName.ROUTES;
+    }
+
+    @Override
+    public RecordCodec<RouteRecord> records() {
+        return RECORDS;
+    }
+
+    @Override
+    public CoordinatorJson<RouteCommand, RouteReply> messages() {
+        return RouteCoordinatorClient.MESSAGES;
+    }
+
+    @Override
+    public RouteReply rejected(ApiError error) {
+        return new RouteReply.Rejected(error);
+    }
+
+    @Override
+    public Loader<RouteCommand, RouteRecord, RouteReply> newLoader() {
+        RouteStateMachine machine = new RouteStateMachine();
+        return new Loader<>() {
+            @Override
+            public void replay(RouteRecord record) {
+                machine.replay(record);
+            }
+
+            @Override
+            public RouteStateMachine finish(long nowMillis) {
+                loaded.add(machine);
+                return machine;
+            }
+        };
+    }
+
+    @Override
+    public void onUnloaded(CoordinatorStateMachine<RouteCommand, RouteRecord, RouteReply> machine) {
+        loaded.remove((RouteStateMachine) machine);
+    }
+
+    @Override
+    public CompletionStage<Optional<RouteCommand>> perform(Effect effect) {
+        if (effect instanceof RouteEffect.Step step) {
+            return worker.thenCompose(it -> it.perform(step)).thenApply(result -> {
+                if (step.writesMessages() && result instanceof StepResult.Failed failed) {
+                    throw new IllegalStateException(failed.problem());
+                }
+                return Optional.of(step.ended(result));
+            });
+        }
+        counts.accumulateAndGet(((RouteEffect.Count) effect).counts(), RouteCounts::plus);
+        return CompletableFuture.completedFuture(Optional.empty());
+    }
+
+    @Override
+    public Optional<RouteCommand> failureCommand(Effect effect, Throwable cause) {
+        return effect instanceof RouteEffect.Step step && step.writesMessages()
+                ? Optional.of(step.ended(new StepResult.Failed(String.valueOf(cause.getMessage()))))
+                : Optional.empty();
+    }
+}

@@ -1,0 +1,253 @@
+package io.millrace.coordinator.route;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.filter.FilterScan;
+import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.route.state.RouteCounts;
+import io.millrace.coordinator.route.state.RouteDefinition;
+import io.millrace.coordinator.route.state.RouteEffect;
+import io.millrace.coordinator.route.state.RouteRecord;
+import io.millrace.coordinator.route.state.StepResult;
+import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.coordinator.share.DeadLetterTopics;
+import io.millrace.coordinator.transfer.BackgroundAccess;
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.coordinator.transfer.TargetRules;
+import io.millrace.coordinator.transfer.model.ReadResult;
+import io.millrace.coordinator.transfer.model.WriteId;
+import io.millrace.coordinator.transfer.model.WriteResult;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.security.quota.Quotas;
+import io.millrace.partition.net.ClientText;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * The performer of the steps of routes. It keeps no records between a scan and its copy. Thread-safe.
+ *
+ * <p>A scan is charged to the owner's quotas for the bytes that it has read, and for those that its copy will write. It
+ * holds only offsets while it waits for them. A committed write therefore never waits, and its retries are not charged.
+ */
+public final class RouteWorker {
+    private static final int SCAN_RECORDS_MAX = 1_000;
+    private static final long SCAN_WAIT_MILLIS = 5_000;
+    private static final int PROBLEM_LENGTH_MAX = 300;
+
+    /** Keeps the stored reasons small. */
+    private static final int SCAN_REJECTIONS_MAX = 100;
+
+    private static final long QUOTA_WAIT_MILLIS = 10_000;
+
+    /** A scan that has not been charged yet. */
+    record Selected(StepResult result, long readBytes, long writeBytes) {}
+
+    private final PartitionReader reader;
+    private final InternalProducer producer;
+    private final DeadLetterTopics deadLetterTopics;
+    private final BackgroundAccess access;
+    private final Function<ApiError, String> errorText;
+
+    /** @param errorText returns the message of an error for operators */
+    public RouteWorker(
+            PartitionReader reader,
+            InternalProducer producer,
+            DeadLetterTopics deadLetterTopics,
+            BackgroundAccess access,
+            Function<ApiError, String> errorText) {
+        this.reader = reader;
+        this.producer = producer;
+        this.deadLetterTopics = deadLetterTopics;
+        this.access = access;
+        this.errorText = errorText;
+    }
+
+    /** Makes one attempt. A failure is a result, so that the state machine can report it, and stop a deleted route. */
+    CompletionStage<StepResult> perform(RouteEffect.Step step) {
+        return CompletableFuture.completedFuture(step)
+                .thenCompose(this::attempt)
+                .exceptionally(thrown -> {
+                    Throwable cause = ApiException.unwrap(thrown);
+                    String problem =
+                            cause instanceof ApiException known ? errorText.apply(known.error()) : cause.toString();
+                    return new StepResult.Failed(ClientText.escape(problem, PROBLEM_LENGTH_MAX));
+                });
+    }
+
+    private CompletionStage<StepResult> attempt(RouteEffect.Step step) {
+        RouteDefinition route = step.route();
+        Optional<String> denial = access.denial(route.runAs(), Operation.READ, route.source())
+                .or(() -> access.denial(route.runAs(), Operation.WRITE, route.target()));
+        if (denial.isPresent()) {
+            return CompletableFuture.completedFuture(
+                    new StepResult.Denied("the owner " + ClientText.escape(denial.get(), PROBLEM_LENGTH_MAX)));
+        }
+        PartitionKey source = new PartitionKey(route.sourceId(), step.progress().partition());
+        return switch (step.kind()) {
+            case SCAN -> charge(route, 0, 0).thenCompose(admitted -> admitted ? scan(step, source) : measure(source));
+            // The scan has limited the size of the pending records.
+            case COPY ->
+                reader.readAt(source, step.progress().pending(), Integer.MAX_VALUE)
+                        .thenCompose(read -> copy(step, read));
+            case MEASURE -> measure(source);
+        };
+    }
+
+    private CompletionStage<StepResult> measure(PartitionKey source) {
+        return reader.offsets(source).thenApply(offsets -> new StepResult.Measured(offsets.lastStableOffset()));
+    }
+
+    /** Reads at most one second of the owner's quotas. If they stay used up, it reports only the lag. */
+    private CompletionStage<StepResult> scan(RouteEffect.Step step, PartitionKey source) {
+        Principal owner = step.route().runAs().principal();
+        long rate = Math.min(
+                access.quotas().fetch().bytesPerSecond(owner),
+                access.quotas().produce().bytesPerSecond(owner));
+        CompletionStage<Selected> scanned = reader.read(
+                source,
+                step.progress().nextOffset(),
+                SCAN_RECORDS_MAX,
+                (int) Math.min(rate, WriteId.BATCH_BYTES_MAX),
+                SCAN_WAIT_MILLIS,
+                read -> producer.rules(step.route().targetId())
+                        .filter(rules -> !read.topicDeleted())
+                        .map(rules -> select(step, read, rules))
+                        .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0)));
+        return scanned.thenCompose(it -> charge(step.route(), it.readBytes(), it.writeBytes())
+                .thenCompose(admitted -> admitted ? CompletableFuture.completedFuture(it.result()) : measure(source)));
+    }
+
+    private CompletionStage<Boolean> charge(RouteDefinition route, long readBytes, long writeBytes) {
+        Principal owner = route.runAs().principal();
+        Quotas quotas = access.quotas();
+        return quotas.fetch()
+                .acquire(owner, readBytes, QUOTA_WAIT_MILLIS)
+                .thenCompose(admitted -> admitted
+                        ? quotas.produce().acquire(owner, writeBytes, QUOTA_WAIT_MILLIS)
+                        : CompletableFuture.completedFuture(false));
+    }
+
+    /** Selects as many records as fit into one write. */
+    static Selected select(RouteEffect.Step step, ReadResult read, TargetRules rules) {
+        FilterScan scan = RecordFilter.compile(step.route().filter()).scan();
+        List<Long> selected = new ArrayList<>();
+        Map<Long, String> rejections = new TreeMap<>();
+        long next = read.nextOffset();
+        long bytes = 0;
+        int rejected = 0;
+        String rejection = "";
+        for (StoredRecord record : read.records()) {
+            Optional<String> problem = rules.check(record);
+            int size = InternalProducer.sizeOf(
+                    problem.map(reason -> deadLetter(step, record, reason)).orElse(record));
+            if (scan.isExhausted()
+                    || rejections.size() == SCAN_REJECTIONS_MAX
+                    || (bytes > 0 && bytes + size > WriteId.BATCH_BYTES_MAX)) {
+                next = record.offset();
+                break;
+            } else if (scan.test(record) != RecordFilter.Result.MATCH) {
+                continue;
+            }
+            if (problem.isPresent()) {
+                rejection = "rejected offset " + record.offset() + " of partition "
+                        + step.progress().partition() + ": " + problem.get();
+                if (DeadLetterHeaders.hasReturnedTo(step.route().source(), record)) {
+                    rejected++; // another dead letter would return too, without end
+                    continue;
+                }
+                rejections.put(record.offset(), problem.get());
+            }
+            selected.add(record.offset());
+            bytes += size;
+        }
+        long firstRead = read.records().isEmpty() ? next : read.records().get(0).offset();
+        long expired = Math.max(
+                0, Math.min(firstRead, read.logStartOffset()) - step.progress().nextOffset());
+        RouteCounts counts = new RouteCounts(0, scan.failures(), rejected, expired, rejection);
+        var result =
+                new StepResult.Scanned(selected, rejections, next, read.endOffset(), rules.partitionCount(), counts);
+        return new Selected(result, read.sizeBytesBelow(next), bytes);
+    }
+
+    private static StoredRecord deadLetter(RouteEffect.Step step, StoredRecord record, String reason) {
+        return DeadLetterHeaders.ofRoute(
+                step.route().name(), step.route().source(), step.progress().partition(), record, reason);
+    }
+
+    /** Returns the dead letters for the records that the scan has rejected. */
+    static List<StoredRecord> deadLetters(RouteEffect.Step step, List<StoredRecord> records) {
+        return records.stream()
+                .flatMap(
+                        record -> Stream.ofNullable(step.progress().rejections().get(record.offset()))
+                                .map(reason -> deadLetter(step, record, reason)))
+                .toList();
+    }
+
+    /** Groups the accepted records by target partition. Those without a key stay together, and so keep their order. */
+    static SortedMap<Integer, List<StoredRecord>> byTarget(RouteRecord.Progress intent, List<StoredRecord> records) {
+        SortedMap<Integer, List<StoredRecord>> batches = new TreeMap<>();
+        for (StoredRecord record : records) {
+            if (intent.rejections().containsKey(record.offset())) {
+                continue;
+            }
+            Bytes key = record.key();
+            int partition = key == null
+                    ? intent.partition() % intent.targetPartitions()
+                    : KeyPartitioner.forKey(key, intent.targetPartitions());
+            batches.computeIfAbsent(partition, p -> new ArrayList<>()).add(record);
+        }
+        return batches;
+    }
+
+    private CompletionStage<StepResult> copy(RouteEffect.Step step, ReadResult read) {
+        List<Long> pending = step.progress().pending();
+        if (read.topicDeleted() || read.nextOffset() <= pending.get(pending.size() - 1)) {
+            return CompletableFuture.completedFuture(new StepResult.Failed("the selected records are not readable"));
+        }
+        List<StoredRecord> letters = deadLetters(step, read.records());
+        List<CompletableFuture<Void>> writes = new ArrayList<>();
+        byTarget(step.progress(), read.records())
+                .forEach((partition, batch) -> writes.add(
+                        write(step.writeId(), new PartitionKey(step.route().targetId(), partition), batch)));
+        if (!letters.isEmpty()) {
+            String source = step.route().source();
+            TopicMetadata topic = access.metadata().get().topic(source).orElseThrow(() -> new ApiError.UnknownTopic(
+                            source)
+                    .asException());
+            writes.add(deadLetterTopics
+                    .partitionFor(topic)
+                    .thenCompose(target -> write(step.deadLetterWriteId(), target, letters))
+                    .toCompletableFuture());
+        }
+        int found = read.records().size();
+        RouteCounts counts = new RouteCounts(found - letters.size(), 0, letters.size(), pending.size() - found, "");
+        return CompletableFuture.allOf(writes.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> new StepResult.Copied(counts));
+    }
+
+    /** Fails if a record is left out. It exceeds the request size, so it cannot become a dead letter either. */
+    private CompletableFuture<Void> write(WriteId id, PartitionKey target, List<StoredRecord> records) {
+        return producer.write(id, target, records).toCompletableFuture().thenAccept(write -> {
+            if (write.status() == WriteResult.Status.TOPIC_DELETED) {
+                throw new ApiError.UnknownTopic("id " + target.topicId()).asException();
+            } else if (write.status() == WriteResult.Status.REJECTED) {
+                throw new ApiError.PolicyViolation(write.reason()).asException();
+            }
+        });
+    }
+}

@@ -1,0 +1,587 @@
+package io.millrace.coordinator.runtime;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.PostStop;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.coordinator.runtime.CoordinatorLog.Entry;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.partition.net.ClientText;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionCommand.Coordinate;
+import io.millrace.partition.replica.api.PartitionReply;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The actor that runs a state machine for one partition of its internal topic, on the partition's leader, for one Raft
+ * term.
+ *
+ * <pre>
+ *  loading ── end of log reached ──▶ serving ── failure ──▶ writes in flight end ──▶ loading
+ *
+ *  command ─▶ state machine ─▶ records ─▶ WritePipeline ─▶ commit ─▶ responses
+ *     ▲                                                      └────▶ effects ─┐
+ *     └──────────────────────────────────────────────────────────────────────┘
+ * </pre>
+ *
+ * <p>The actor replaces its partition in the leader directory. Commands therefore reach it through the normal routing,
+ * and it forwards all other requests to the partition.
+ *
+ * <p>Its writes are fenced by its term. The decisions of a deposed coordinator are never committed after its successor
+ * has loaded the log.
+ */
+public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMessage> {
+    private static final int READ_BYTES = 1 << 20;
+    private static final Duration RETRY_DELAY = Duration.ofMillis(100);
+    private static final Duration FAULT_DELAY = Duration.ofSeconds(1);
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(2);
+    private static final int ERROR_CHARS_MAX = 500;
+    private static final int LOGGED_PROBLEMS_MAX = 100;
+    private static final long EFFECT_WARNING_INTERVAL_MILLIS = 30_000;
+
+    private record PartitionResponse(PartitionReply reply) implements ReplicaMessage {}
+
+    private record MetadataChanged(MetadataView.State state) implements ReplicaMessage {}
+
+    private record WaitExpired(Object waitKey) implements ReplicaMessage {}
+
+    /** The end of an attempt at an effect, or of its backoff. The handler runs in the actor. */
+    private record EffectEnded(Runnable handler) implements ReplicaMessage {}
+
+    private enum Timer implements ReplicaMessage {
+        LOAD,
+        NEXT_COMMAND,
+        REPORT_STALLED,
+        EXPIRE
+    }
+
+    /** The address of a response. It does not keep the request's payload in memory. */
+    private record Caller(long requestId, ActorRef<PartitionReply> replyTo) {
+        void respond(LongFunction<PartitionReply> response) {
+            replyTo.tell(response.apply(requestId));
+        }
+
+        void respondNotLeader() {
+            replyTo.tell(new PartitionReply.NotLeader(requestId, OptionalInt.empty()));
+        }
+    }
+
+    private record Deferred<P>(Caller caller, Owner owner, P fallback, boolean repeatable) {}
+
+    private record Serving<C, R, P>(
+            CoordinatorStateMachine<C, R, P> machine, Checkpointer<R> checkpointer, EffectQueue effects) {}
+
+    private final class Loading {
+        final CoordinatorType.Loader<C, R, P> loader = type.newLoader();
+        long offset;
+        long endOffset = Long.MAX_VALUE;
+        long bytes;
+        int problems;
+    }
+
+    private final TimerScheduler<ReplicaMessage> timers;
+    private final CoordinatorType<C, R, P> type;
+    private final ReplicaId replica;
+    private final long term;
+    private final ActorRef<PartitionCommand> partition;
+    private final CoordinatorSettings settings;
+    private final Runnable whenReady;
+    private final ActorRef<PartitionReply> replies;
+    private final ActorRef<MetadataView.State> metadataUpdates;
+    private final WritePipeline writes;
+    private final Capacity waits;
+    private final CommandQueue commands;
+    private final Map<Object, Deferred<P>> deferred = new HashMap<>();
+    private final List<Runnable> capacityRemovals = new ArrayList<>();
+
+    // At most one of these two is set. Neither is set between a failure and the next attempt to load.
+    private @Nullable Loading loading;
+    private @Nullable Serving<C, R, P> serving;
+
+    private MetadataView.State metadata;
+    private long lastRequestId;
+    private long expireAtMillis = Long.MAX_VALUE;
+    private long nextEffectWarningMillis = Long.MIN_VALUE;
+
+    /**
+     * Creates the behavior. It stops when the partition loses leadership.
+     *
+     * @param replica the replica that leads in this term
+     * @param partition the actor of that replica
+     * @param whenReady run when the coordinator can serve requests
+     */
+    public static <C, R, P> Behavior<ReplicaMessage> create(
+            CoordinatorType<C, R, P> type,
+            ReplicaId replica,
+            long term,
+            ActorRef<PartitionCommand> partition,
+            CoordinatorSettings settings,
+            Runnable whenReady) {
+        return Behaviors.setup(context -> Behaviors.withTimers(timers ->
+                new CoordinatorActor<>(context, timers, type, replica, term, partition, settings, whenReady)));
+    }
+
+    private CoordinatorActor(
+            ActorContext<ReplicaMessage> context,
+            TimerScheduler<ReplicaMessage> timers,
+            CoordinatorType<C, R, P> type,
+            ReplicaId replica,
+            long term,
+            ActorRef<PartitionCommand> partition,
+            CoordinatorSettings settings,
+            Runnable whenReady) {
+        super(context);
+        context.setLoggerName(CoordinatorActor.class);
+        this.timers = timers;
+        this.type = type;
+        this.replica = replica;
+        this.term = term;
+        this.partition = partition;
+        this.settings = settings;
+        this.whenReady = whenReady;
+        this.replies = context.messageAdapter(PartitionReply.class, PartitionResponse::new);
+        this.metadataUpdates = context.messageAdapter(MetadataView.State.class, MetadataChanged::new);
+        this.writes = new WritePipeline(this::write, settings.limits().writesInFlightMax());
+        this.commands =
+                new CommandQueue(this::nowMillis, () -> context.getSelf().tell(Timer.NEXT_COMMAND));
+        this.waits = new Capacity("coordinator_waits", settings.limits().deferredMax());
+        this.metadata = settings.view().state();
+        settings.view().subscribe(metadataUpdates);
+        load();
+    }
+
+    @Override
+    public Receive<ReplicaMessage> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(Coordinate.class, request -> guarded(() -> onCoordinate(request)))
+                .onMessage(PartitionCommand.class, command -> guarded(() -> partition.tell(command)))
+                .onMessage(PartitionResponse.class, message -> onPartitionResponse(message.reply()))
+                .onMessage(MetadataChanged.class, message -> guarded(() -> onMetadataChanged(message.state())))
+                .onMessage(WaitExpired.class, message -> guarded(() -> endWait(message.waitKey())))
+                .onMessage(EffectEnded.class, message -> guarded(message.handler()))
+                .onMessageEquals(Timer.REPORT_STALLED, () -> guarded(this::reportStalled))
+                .onMessageEquals(Timer.NEXT_COMMAND, () -> guarded(commands::runNext))
+                .onMessageEquals(Timer.EXPIRE, () -> guarded(this::onExpire))
+                .onMessageEquals(Timer.LOAD, () -> guarded(this::load))
+                .onSignal(PostStop.class, stopped -> onStop())
+                .build();
+    }
+
+    /**
+     * Runs a handler, and then sends its writes. An exception is not left to a supervisor, because a restarted actor
+     * would not know of the writes in flight, and could load the log before they are committed.
+     */
+    private Behavior<ReplicaMessage> guarded(Runnable handler) {
+        try {
+            handler.run();
+            writes.flush();
+            startEffects();
+            scheduleExpiry();
+        } catch (RuntimeException e) {
+            getContext().getLog().error("The coordinator of {} failed and will load its log again", replica, e);
+            unload(PartitionReply.OutcomeUnknown::new, FAULT_DELAY);
+        }
+        return this;
+    }
+
+    private Behavior<ReplicaMessage> onPartitionResponse(PartitionReply reply) {
+        if (reply instanceof PartitionReply.NotLeader || reply instanceof PartitionReply.OutcomeUnknown) {
+            return Behaviors.stopped();
+        }
+        return guarded(() -> {
+            if (writes.onOutcome(reply)) {
+                onWritten(reply);
+            } else if (loading != null && reply.requestId() == lastRequestId) {
+                onRead(loading, reply);
+            }
+        });
+    }
+
+    // Loading.
+
+    private void load() {
+        if (writes.hasWritesInFlight()) {
+            timers.startSingleTimer(Timer.LOAD, RETRY_DELAY);
+        } else {
+            loading = new Loading();
+            partition.tell(new PartitionCommand.GetOffsets(++lastRequestId, replies));
+        }
+    }
+
+    private void onRead(Loading load, PartitionReply reply) {
+        if (reply instanceof PartitionReply.Offsets offsets) {
+            load.offset = offsets.logStartOffset();
+            load.endOffset = offsets.highWatermark();
+        } else if (reply instanceof PartitionReply.Fetched fetched) {
+            load.offset = CoordinatorLog.replay(
+                    fetched.batches(), load.offset, type.records(), load.loader::replay, it -> report(load, it));
+            load.bytes += fetched.batches().sizeBytes();
+        } else {
+            // The partition is busy, a read failed, or the log was truncated meanwhile. A replica that has failed
+            // permanently loses leadership, which stops this coordinator.
+            unload(PartitionReply.OutcomeUnknown::new, RETRY_DELAY);
+            return;
+        }
+        if (load.offset < load.endOffset) {
+            partition.tell(new PartitionCommand.Fetch(++lastRequestId, load.offset, READ_BYTES, 1, 0, replies));
+        } else {
+            serveIfLoaded(load);
+        }
+    }
+
+    private void report(Loading load, CoordinatorLog.Problem problem) {
+        settings.observer().onUnreadable(replica.topic(), replica.partition(), problem.offset(), problem.reason());
+        if (++load.problems > LOGGED_PROBLEMS_MAX) {
+            return;
+        }
+        String key = ClientText.escape(problem.key());
+        var log = getContext().getLog();
+        if (problem.reason() == CoordinatorSettings.Unreadable.UNKNOWN_TYPE) {
+            log.warn(
+                    "Skipped record {} of {} for '{}': its type is from a later version",
+                    problem.offset(),
+                    replica,
+                    key);
+        } else {
+            log.error("Record {} of {} is malformed; the state of '{}' is incomplete", problem.offset(), replica, key);
+        }
+    }
+
+    private void serveIfLoaded(Loading load) {
+        if (load.offset < load.endOffset || !metadata.caughtUp()) {
+            return;
+        }
+        CoordinatorStateMachine<C, R, P> machine = load.loader.finish(nowMillis());
+        Checkpointer<R> checkpointer = new Checkpointer<>(
+                machine, type.records(), writes, settings.limits().checkpointBytes(), this::truncateBefore);
+        checkpointer.onLogGrown(load.bytes);
+        loading = null;
+        Serving<C, R, P> current = new Serving<>(machine, checkpointer, new EffectQueue());
+        serving = current;
+        machine.capacities().forEach(this::publish);
+        publish(waits);
+        getContext().getLog().atInfo().addKeyValue("term", term).log("Loaded {} in term {}", replica, term);
+        apply(current, machine.metadataChanged(metadata.metadata(), nowMillis()));
+        whenReady.run();
+    }
+
+    /** Discards the state, which may be ahead of the log, and loads it again after a delay. */
+    private void unload(LongFunction<PartitionReply> error, Duration delay) {
+        loading = null;
+        stopServing();
+        writes.failQueued(error);
+        rejectDeferred();
+        timers.startSingleTimer(Timer.LOAD, delay);
+    }
+
+    private void publish(Capacity capacity) {
+        capacityRemovals.add(settings.capacities().register(capacity::usage));
+    }
+
+    private void stopServing() {
+        capacityRemovals.forEach(Runnable::run);
+        capacityRemovals.clear();
+        if (serving != null) {
+            type.onUnloaded(serving.machine());
+            settings.observer().onStalled(this, List.of());
+            serving = null;
+        }
+    }
+
+    private Behavior<ReplicaMessage> onStop() {
+        stopServing();
+        commands.runAll(); // each gets NotLeader
+        settings.view().unsubscribe(metadataUpdates);
+        writes.abandon();
+        rejectDeferred();
+        return this;
+    }
+
+    // Events for the state machine.
+
+    private void onMetadataChanged(MetadataView.State state) {
+        metadata = state;
+        if (serving != null) {
+            apply(serving, serving.machine().metadataChanged(state.metadata(), nowMillis()));
+        } else if (loading != null) {
+            serveIfLoaded(loading);
+        }
+    }
+
+    private void onExpire() {
+        expireAtMillis = Long.MAX_VALUE;
+        if (serving != null) {
+            apply(serving, serving.machine().expire(nowMillis()));
+        }
+    }
+
+    private void scheduleExpiry() {
+        long next = serving == null
+                ? Long.MAX_VALUE
+                : serving.machine().nextDeadlineMillis().orElse(Long.MAX_VALUE);
+        if (next < expireAtMillis) {
+            expireAtMillis = next;
+            timers.startSingleTimer(Timer.EXPIRE, Duration.ofMillis(Math.max(1, next - nowMillis())));
+        }
+    }
+
+    private void onCoordinate(Coordinate request) {
+        Caller caller = new Caller(request.requestId(), request.replyTo());
+        CoordinatorJson.Call<C> call;
+        try {
+            call = type.messages().decodeCall(request.request());
+        } catch (IllegalArgumentException e) {
+            ifAccepted(caller, current -> onRuntimeCommand(current, caller, request.request(), e));
+            return;
+        }
+        long waitUntilMillis = nowMillis() + request.maxWaitMillis();
+        Runnable handler = () -> ifAccepted(caller, current -> handle(current, caller, call, waitUntilMillis));
+        if (!commands.offer(call.tenant(), request.request().sizeBytes(), handler)) {
+            caller.respond(id -> new PartitionReply.Overloaded(id, CommandQueue.BYTES_MAX));
+        }
+    }
+
+    private void ifAccepted(Caller caller, Consumer<Serving<C, R, P>> handler) {
+        long limitBytes = settings.limits().queueBytesMax();
+        if (serving == null) {
+            caller.respondNotLeader();
+        } else if (writes.pendingBytes() >= limitBytes) {
+            caller.respond(id -> new PartitionReply.Overloaded(id, limitBytes));
+        } else {
+            handler.accept(serving);
+        }
+    }
+
+    private void handle(Serving<C, R, P> current, Caller caller, CoordinatorJson.Call<C> call, long waitUntilMillis) {
+        try {
+            Decision<R, P> decision = current.machine().handle(call.command(), call.caller(), nowMillis());
+            apply(current, decision.change());
+            if (decision.deferral().isPresent()) {
+                defer(
+                        caller,
+                        call.caller(),
+                        decision.reply(),
+                        decision.deferral().get(),
+                        waitUntilMillis - nowMillis());
+            } else {
+                respond(caller, decision.reply());
+            }
+        } catch (RuntimeException e) {
+            // The router does not retry this response, so the command cannot unload the coordinator repeatedly.
+            Payload error = type.messages()
+                    .encodeReply(type.rejected(new ApiError.InternalServerError("coordinator of " + replica)));
+            caller.respond(id -> new PartitionReply.Coordinated(id, error));
+            throw e;
+        }
+    }
+
+    private void onRuntimeCommand(Serving<C, R, P> current, Caller caller, Payload request, Exception typeError) {
+        StalledWrites.Command command;
+        try {
+            command = StalledWrites.MESSAGES.decodeCommand(request);
+        } catch (IllegalArgumentException e) {
+            getContext().getLog().warn("Received a command for {} that this version cannot decode", replica, typeError);
+            respond(caller, type.rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")));
+            return;
+        }
+        StalledWrites.Reply reply = stalledWrites(current).handle(command, change -> apply(current, change));
+        reportStalled();
+        respond(caller, StalledWrites.MESSAGES.encodeReply(reply), caller::respond);
+    }
+
+    private void apply(Serving<C, R, P> current, StateChange<R, P> change) {
+        // Only one key's records are kept together. Those of all keys may exceed the replication message limit.
+        Map<String, List<Entry>> byKey = new LinkedHashMap<>();
+        for (R record : change.records()) {
+            Entry entry = Entry.of(type.records(), record);
+            byKey.computeIfAbsent(type.records().key(record), key -> new ArrayList<>())
+                    .add(entry);
+            current.checkpointer().onLogGrown(entry.sizeBytes());
+        }
+        byKey.values().forEach(writes::append);
+        if (!change.effects().isEmpty()) {
+            writes.afterCommit(0, () -> change.effects().forEach(current.effects()::add), failure -> {});
+        }
+        for (StateChange.Completion<P> completion : change.completions()) {
+            Deferred<P> waiting = removeDeferred(completion.waitKey());
+            if (waiting != null) {
+                respond(waiting, completion.reply());
+            }
+        }
+    }
+
+    // Effects.
+
+    private void startEffects() {
+        Serving<C, R, P> current = serving;
+        if (current != null) {
+            current.effects().start(attempt -> getContext()
+                    .pipeToSelf(
+                            type.perform(attempt.effect(), replica.partition()),
+                            (result, thrown) ->
+                                    new EffectEnded(() -> onEffectEnded(current, attempt, result, thrown))));
+        }
+    }
+
+    private void onEffectEnded(
+            Serving<C, R, P> origin, EffectQueue.Attempt attempt, Optional<C> result, @Nullable Throwable thrown) {
+        if (thrown == null) {
+            origin.effects().onSucceeded(attempt);
+            result.ifPresent(command -> handleResult(origin, command));
+        } else if (origin.equals(serving)) {
+            onEffectFailed(origin, attempt, ApiException.unwrap(thrown));
+        }
+    }
+
+    private void handleResult(Serving<C, R, P> origin, C command) {
+        if (origin.equals(serving)) {
+            apply(origin, origin.machine().handle(command, nowMillis()).change());
+        }
+    }
+
+    private void onEffectFailed(Serving<C, R, P> origin, EffectQueue.Attempt attempt, Throwable cause) {
+        Effect effect = attempt.effect();
+        String error = ClientText.escape(settings.observer().describe(cause), ERROR_CHARS_MAX);
+        EffectQueue.Failure failure = origin.effects().onFailed(attempt, error, nowMillis());
+        Optional<C> command = type.failureCommand(effect, cause);
+        Runnable retry = () -> command.ifPresentOrElse(
+                it -> handleResult(origin, it), () -> origin.effects().add(effect));
+        if (failure.isFirst() && command.isPresent()) {
+            retry.run(); // lets the state machine start the work that waits behind the effect
+        } else {
+            timers.startSingleTimer(new EffectEnded(retry), Duration.ofMillis(failure.backoffMillis(nowMillis())));
+        }
+        if (!timers.isTimerActive(Timer.REPORT_STALLED)) {
+            timers.startTimerWithFixedDelay(Timer.REPORT_STALLED, REPORT_INTERVAL);
+        }
+        if (nowMillis() >= nextEffectWarningMillis) {
+            nextEffectWarningMillis = nowMillis() + EFFECT_WARNING_INTERVAL_MILLIS;
+            String work = ClientText.escape(effect.toString());
+            getContext().getLog().warn("The coordinator of {} will retry {}: {}", replica, work, error);
+        }
+    }
+
+    private void reportStalled() {
+        if (serving != null) {
+            settings.observer().onStalled(this, stalledWrites(serving).report());
+        }
+        if (serving == null || serving.effects().failures().isEmpty()) {
+            timers.cancel(Timer.REPORT_STALLED);
+        }
+    }
+
+    private StalledWrites<R, P> stalledWrites(Serving<C, R, P> current) {
+        return new StalledWrites<>(replica, current.machine(), current.effects(), metadata.metadata(), nowMillis());
+    }
+
+    // Responses.
+
+    /** Responds after all pending records are committed, so that no client sees uncommitted state. */
+    private void respond(Caller caller, P reply) {
+        respond(caller, type.messages().encodeReply(reply), caller::respond);
+    }
+
+    /** A deferred command may have taken effect already, so the rejection of a later write does not apply to it. */
+    private void respond(Deferred<P> waiting, P reply) {
+        Caller caller = waiting.caller();
+        respond(
+                caller,
+                type.messages().encodeReply(reply),
+                error -> caller.respond(waiting.repeatable() ? error : PartitionReply.OutcomeUnknown::new));
+    }
+
+    private void respond(Caller caller, Payload response, Consumer<LongFunction<PartitionReply>> onFailure) {
+        writes.afterCommit(
+                response.sizeBytes(),
+                () -> caller.respond(id -> new PartitionReply.Coordinated(id, response)),
+                onFailure);
+    }
+
+    private void defer(Caller caller, Owner owner, P fallback, Decision.Deferral deferral, long callerWaitMillis) {
+        Object waitKey = deferral.waitKey();
+        endWait(waitKey);
+        long waitMillis = Math.min(callerWaitMillis, deferral.waitMillisMax());
+        if (waitMillis <= 0 || !waits.tryAdd(owner, 1)) {
+            respond(caller, fallback);
+        } else {
+            deferred.put(waitKey, new Deferred<>(caller, owner, fallback, deferral.repeatable()));
+            timers.startSingleTimer(new WaitExpired(waitKey), Duration.ofMillis(waitMillis));
+        }
+    }
+
+    private void endWait(Object waitKey) {
+        Deferred<P> waiting = removeDeferred(waitKey);
+        if (waiting != null) {
+            respond(waiting, waiting.fallback());
+        }
+    }
+
+    private @Nullable Deferred<P> removeDeferred(Object waitKey) {
+        timers.cancel(new WaitExpired(waitKey));
+        Deferred<P> waiting = deferred.remove(waitKey);
+        if (waiting != null) {
+            waits.add(waiting.owner(), -1);
+        }
+        return waiting;
+    }
+
+    /** Makes the router send the repeatable deferred commands again, and fails the others. */
+    private void rejectDeferred() {
+        deferred.forEach((waitKey, waiting) -> {
+            waits.add(waiting.owner(), -1);
+            timers.cancel(new WaitExpired(waitKey));
+            if (waiting.repeatable()) {
+                waiting.caller().respondNotLeader();
+            } else {
+                waiting.caller().respond(PartitionReply.OutcomeUnknown::new);
+            }
+        });
+        deferred.clear();
+    }
+
+    // Writing.
+
+    private long write(List<Entry> entries, long predecessorId) {
+        Payload batch = CoordinatorLog.encode(entries, settings.wallMillis().getAsLong());
+        partition.tell(new PartitionCommand.ProduceInTerm(
+                term, predecessorId, new PartitionCommand.Produce(++lastRequestId, batch, entries.size(), replies)));
+        return lastRequestId;
+    }
+
+    private void onWritten(PartitionReply reply) {
+        if (serving != null && reply instanceof PartitionReply.Produced) {
+            serving.checkpointer().advance();
+        } else if (serving != null) {
+            unload(WritePipeline.errorFor(reply), RETRY_DELAY);
+        }
+    }
+
+    private void truncateBefore(long offset) {
+        partition.tell(new PartitionCommand.DeleteRecordsBefore(term, offset));
+    }
+
+    private long nowMillis() {
+        return settings.monotonicMillis().getAsLong();
+    }
+}

@@ -1,0 +1,40 @@
+package io.millrace.coordinator.runtime;
+
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.capacity.CapacityRegistry;
+import java.util.function.LongSupplier;
+
+/**
+ * The settings that all coordinators of a broker share.
+ *
+ * @param monotonicMillis the clock of the state machines
+ * @param wallMillis the clock for record timestamps, which are only informational
+ */
+public record CoordinatorSettings(
+        MetadataView view,
+        LongSupplier monotonicMillis,
+        LongSupplier wallMillis,
+        Limits limits,
+        CapacityRegistry capacities,
+        CoordinatorObserver observer) {
+    /** The reason why a record cannot be used. */
+    public enum Unreadable {
+        UNKNOWN_TYPE,
+        MALFORMED,
+        /** The payload of a scheduled message is missing or malformed. */
+        LOST_PAYLOAD
+    }
+
+    /**
+     * The limits for one partition.
+     *
+     * @param checkpointBytes the minimum growth of the log between two checkpoints
+     * @param queueBytesMax the size of the uncommitted records and held responses from which commands are rejected
+     * @param deferredMax the maximum number of deferred requests
+     */
+    public record Limits(long checkpointBytes, int writesInFlightMax, long queueBytesMax, int deferredMax) {
+        public static Limits withCheckpointBytes(long checkpointBytes) {
+            return new Limits(checkpointBytes, 4, 16 << 20, 50_000);
+        }
+    }
+}

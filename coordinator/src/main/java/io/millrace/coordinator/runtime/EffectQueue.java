@@ -1,0 +1,87 @@
+package io.millrace.coordinator.runtime;
+
+import io.millrace.partition.dispatch.FairQueue;
+import io.millrace.partition.dispatch.Tenant;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * The unfinished effects of one loaded state machine whose records are committed. Retries have their own limits on the
+ * attempts in flight, so that failing effects do not delay new ones. The state machine's own limits bound its size. Not
+ * thread-safe.
+ */
+final class EffectQueue {
+    // The limits of one tenant. All tenants together have twice as many.
+    static final int IN_FLIGHT_MAX = 1_024;
+    static final int MESSAGE_RETRIES_MAX = 16;
+    private static final long BACKOFF_MILLIS_MIN = 100;
+    private static final long BACKOFF_MILLIS_MAX = 5_000;
+
+    /** The latest of the consecutive failed attempts with one retry key. */
+    record Failure(Effect effect, String error, long sinceMillis, boolean isFirst) {
+        /** Grows with the outage, so that it adds at most a quarter to it. */
+        long backoffMillis(long nowMillis) {
+            return Math.max(BACKOFF_MILLIS_MIN, Math.min(BACKOFF_MILLIS_MAX, (nowMillis - sinceMillis) / 4));
+        }
+    }
+
+    record Attempt(FairQueue.Started<Effect> slot, FairQueue<Effect> lane) {
+        Effect effect() {
+            return slot.task();
+        }
+
+        private void finish() {
+            lane.finish(slot, 1); // equal charges serve the tenants in turn
+        }
+    }
+
+    private final FairQueue<Effect> firstAttempts = new FairQueue<>(2 * IN_FLIGHT_MAX);
+    private final FairQueue<Effect> retries = new FairQueue<>(2 * IN_FLIGHT_MAX);
+    private final FairQueue<Effect> messageRetries = new FairQueue<>(2 * MESSAGE_RETRIES_MAX);
+    private final List<FairQueue<Effect>> lanes = List.of(firstAttempts, retries, messageRetries);
+    private final Map<Object, Failure> failures = new LinkedHashMap<>();
+
+    void add(Effect effect) {
+        Tenant tenant = new Tenant(effect.tenant());
+        if (failures.isEmpty() || !failures.containsKey(effect.retryKey())) {
+            firstAttempts.add(tenant, effect);
+        } else {
+            (effect.writesMessages() ? messageRetries : retries).add(tenant, effect);
+        }
+    }
+
+    /** Starts as many attempts as the limits allow, each as its tenant. */
+    void start(Consumer<Attempt> perform) {
+        for (FairQueue<Effect> lane : lanes) {
+            for (var slot = lane.start(); slot != null; slot = lane.start()) {
+                Attempt attempt = new Attempt(slot, lane);
+                slot.tenant().run(() -> perform.accept(attempt));
+            }
+        }
+    }
+
+    void onSucceeded(Attempt attempt) {
+        attempt.finish();
+        // The failure of a write is kept until its records are finished.
+        if (!failures.isEmpty() && !attempt.effect().writesMessages()) {
+            failures.remove(attempt.effect().retryKey());
+        }
+    }
+
+    Failure onFailed(Attempt attempt, String error, long nowMillis) {
+        attempt.finish();
+        Effect effect = attempt.effect();
+        Failure before = failures.get(effect.retryKey());
+        Failure failure = new Failure(effect, error, before == null ? nowMillis : before.sinceMillis(), before == null);
+        failures.put(effect.retryKey(), failure);
+        return failure;
+    }
+
+    /** Returns a modifiable view, oldest first. */
+    Collection<Failure> failures() {
+        return failures.values();
+    }
+}

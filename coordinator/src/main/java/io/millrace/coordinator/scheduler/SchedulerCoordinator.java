@@ -1,0 +1,136 @@
+package io.millrace.coordinator.scheduler;
+
+import io.millrace.coordinator.runtime.CoordinatorJson;
+import io.millrace.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.coordinator.scheduler.state.IndexEntry;
+import io.millrace.coordinator.scheduler.state.MessageStatus;
+import io.millrace.coordinator.scheduler.state.SchedulerClock;
+import io.millrace.coordinator.scheduler.state.SchedulerCommand;
+import io.millrace.coordinator.scheduler.state.SchedulerEffect;
+import io.millrace.coordinator.scheduler.state.SchedulerRecord;
+import io.millrace.coordinator.scheduler.state.SchedulerReply;
+import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.coordinator.scheduler.state.SchedulerTable;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.TopicName;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The definition of the scheduler for the coordinator runtime. Thread-safe. */
+public final class SchedulerCoordinator implements CoordinatorType<SchedulerCommand, SchedulerRecord, SchedulerReply> {
+    private static final Logger LOG = LoggerFactory.getLogger(SchedulerCoordinator.class);
+    private static final int HISTORY_MAX = 20_000;
+    private static final SchedulerRecordCodec RECORDS = new SchedulerRecordCodec();
+
+    /** The receiver of durable outcomes. */
+    public interface Observer {
+        void onFinished(MessageStatus outcome);
+
+        void onDelayedDelivery(long latenessMillis);
+
+        void onDeletedWithTopic(long count);
+    }
+
+    private final SchedulerStateMachine.Limits limits;
+    private final SchedulerClock clock;
+    private final Observer observer;
+    private final CompletableFuture<SchedulerEffects> effects = new CompletableFuture<>();
+    private final Set<SchedulerStateMachine> loaded = ConcurrentHashMap.newKeySet();
+
+    public SchedulerCoordinator(SchedulerStateMachine.Limits limits, SchedulerClock clock, Observer observer) {
+        this.limits = limits;
+        this.clock = clock;
+        this.observer = observer;
+    }
+
+    /** Supplies the executor of effects, which needs the request routers and so is created later. */
+    public void connect(SchedulerEffects executor) {
+        effects.complete(executor);
+    }
+
+    /** Returns the number of unfinished messages that this broker coordinates. */
+    public long pending() {
+        return loaded.stream().mapToLong(SchedulerStateMachine::pending).sum();
+    }
+
+    @Override
+    public String topic() {
+        return TopicName.SCHEDULER;
+    }
+
+    @Override
+    public RecordCodec<SchedulerRecord> records() {
+        return RECORDS;
+    }
+
+    @Override
+    public CoordinatorJson<SchedulerCommand, SchedulerReply> messages() {
+        return SchedulerClient.MESSAGES;
+    }
+
+    @Override
+    public SchedulerReply rejected(ApiError error) {
+        return new SchedulerReply.Rejected(error);
+    }
+
+    @Override
+    public Loader<SchedulerCommand, SchedulerRecord, SchedulerReply> newLoader() {
+        SchedulerTable table = new SchedulerTable(HISTORY_MAX);
+        return new Loader<>() {
+            @Override
+            public void replay(SchedulerRecord record) {
+                table.apply(record);
+            }
+
+            @Override
+            public SchedulerStateMachine finish(long nowMillis) {
+                SchedulerStateMachine machine = new SchedulerStateMachine(table, limits, clock, nowMillis);
+                loaded.add(machine);
+                return machine;
+            }
+        };
+    }
+
+    @Override
+    public void onUnloaded(CoordinatorStateMachine<SchedulerCommand, SchedulerRecord, SchedulerReply> machine) {
+        loaded.remove((SchedulerStateMachine) machine);
+    }
+
+    @Override
+    public CompletionStage<Optional<SchedulerCommand>> perform(Effect effect, int partition) {
+        if (effect instanceof SchedulerEffect.ReportFinished it) {
+            it.entries().forEach(this::report);
+        } else if (effect instanceof SchedulerEffect.ReportDeleted it) {
+            LOG.warn(
+                    "Deleted {} scheduled messages, because their topic with id {} was deleted",
+                    it.count(),
+                    it.topicId());
+            observer.onDeletedWithTopic(it.count());
+        } else {
+            return effects.thenCompose(executor -> executor.perform(effect, partition));
+        }
+        return CompletableFuture.completedFuture(Optional.empty());
+    }
+
+    @Override
+    public Optional<SchedulerCommand> failureCommand(Effect effect, Throwable cause) {
+        return effect instanceof SchedulerEffect.Write write
+                ? Optional.of(SchedulerEffects.failed(write, cause))
+                : Optional.empty();
+    }
+
+    private void report(IndexEntry entry) {
+        observer.onFinished(entry.status());
+        if (entry.status() == MessageStatus.DELIVERED && entry.half().isEmpty()) {
+            observer.onDelayedDelivery(Math.max(0, clock.lowerMillis() - entry.dueMillis()));
+        }
+    }
+}

@@ -1,0 +1,162 @@
+package io.millrace.coordinator.scheduler;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.runtime.CoordinatorObserver;
+import io.millrace.coordinator.runtime.CoordinatorSettings;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.scheduler.state.IndexEntry;
+import io.millrace.coordinator.scheduler.state.MessageStatus;
+import io.millrace.coordinator.scheduler.state.SchedulerCommand;
+import io.millrace.coordinator.scheduler.state.SchedulerEffect;
+import io.millrace.coordinator.share.DeadLetterTopics;
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.transfer.model.WriteId;
+import io.millrace.coordinator.transfer.model.WriteResult;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The executor of the scheduler's writes, copies and truncations. Each call is one attempt. Thread-safe. */
+public final class SchedulerEffects {
+    private static final Logger LOG = LoggerFactory.getLogger(SchedulerEffects.class);
+
+    private final Supplier<ClusterMetadata> metadata;
+    private final PayloadStore payloads;
+    private final InternalProducer producer;
+    private final DeadLetterTopics deadLetterTopics;
+    private final CoordinatorObserver observer;
+
+    public SchedulerEffects(
+            Supplier<ClusterMetadata> metadata,
+            PayloadStore payloads,
+            InternalProducer producer,
+            ControllerClient controller,
+            CoordinatorObserver observer) {
+        this.observer = observer;
+        this.metadata = metadata;
+        this.payloads = payloads;
+        this.producer = producer;
+        this.deadLetterTopics = new DeadLetterTopics(metadata, controller);
+    }
+
+    CompletionStage<Optional<SchedulerCommand>> perform(Effect effect, int partition) {
+        if (effect instanceof SchedulerEffect.Write it) {
+            return CompletableFuture.completedFuture(it.entries())
+                    .thenCompose(entries -> payloads.read(partition, entries))
+                    .thenCompose(records -> write(it, records))
+                    .thenApply(Optional::of);
+        } else if (effect instanceof SchedulerEffect.Copy it) {
+            return payloads.copy(partition, it.entries())
+                    .thenApply(offsets -> Optional.of(new SchedulerCommand.Copied(it.entries(), offsets)));
+        } else if (effect instanceof SchedulerEffect.ReportLost it) {
+            IndexEntry entry = it.entry();
+            LOG.error("Scheduled message {} of the topic with id {} has lost its payload", entry.id(), entry.topicId());
+            observer.onUnreadable(
+                    TopicName.SCHEDULER_PAYLOADS,
+                    partition,
+                    entry.payloadOffset(),
+                    CoordinatorSettings.Unreadable.LOST_PAYLOAD);
+            return CompletableFuture.completedFuture(Optional.empty());
+        }
+        return payloads.truncate(partition, ((SchedulerEffect.Truncate) effect).offset())
+                .thenApply(done -> Optional.empty());
+    }
+
+    private CompletionStage<SchedulerCommand> write(SchedulerEffect.Write write, Map<Long, StoredRecord> records) {
+        List<IndexEntry> entries = write.entries();
+        Set<Long> missing = entries.stream()
+                .filter(entry -> !records.containsKey(entry.id()))
+                .map(IndexEntry::payloadOffset)
+                .collect(Collectors.toSet());
+        if (!missing.isEmpty()) {
+            return CompletableFuture.completedFuture(new SchedulerCommand.Written(write.number(), Set.of(), missing));
+        }
+        IndexEntry first = entries.get(0);
+        List<StoredRecord> messages =
+                entries.stream().map(IndexEntry::id).map(records::get).toList();
+        WriteId id = new WriteId("scheduler/" + first.topicId(), write.number());
+        // The topic's rules are not checked again. They can change, and all attempts must write the same messages.
+        CompletionStage<WriteResult> written = first.status().needsDeadLetter()
+                ? writeDeadLetters(id, entries, messages)
+                : producer.write(id, new PartitionKey(first.topicId(), first.partition()), messages);
+        return written.thenApply(result -> {
+            if (result.status() == WriteResult.Status.TOPIC_DELETED) {
+                throw new IllegalStateException("the topic was deleted");
+            } else if (first.status().needsDeadLetter()
+                    && entries.size() == 1
+                    && !result.rejected().isEmpty()) {
+                throw new DeadLetterRejected(result.reason());
+            }
+            Set<Long> rejected = result.rejected().keySet().stream()
+                    .map(index -> entries.get(index).id())
+                    .collect(Collectors.toSet());
+            return new SchedulerCommand.Written(write.number(), rejected, missing);
+        });
+    }
+
+    private CompletionStage<WriteResult> writeDeadLetters(
+            WriteId id, List<IndexEntry> entries, List<StoredRecord> messages) {
+        ClusterMetadata current = metadata.get();
+        TopicMetadata source = current.topics().values().stream()
+                .filter(topic -> topic.id() == entries.get(0).topicId())
+                .findFirst()
+                .orElseThrow(() -> new IllegalStateException("the topic is unknown"));
+        List<StoredRecord> letters = IntStream.range(0, entries.size())
+                .mapToObj(i -> deadLetter(source.name(), entries.get(i), messages.get(i)))
+                .toList();
+        return deadLetterTopics.partitionFor(source).thenCompose(target -> producer.write(id, target, letters));
+    }
+
+    private static StoredRecord deadLetter(String topic, IndexEntry entry, StoredRecord record) {
+        List<Header> headers = new ArrayList<>(record.headers());
+        // The original headers cannot forge a share group's dead letter, because only the last ones identify that.
+        BiConsumer<String, Object> add = (name, value) -> headers.add(new Header(name, Bytes.utf8(value.toString())));
+        add.accept("dlq.original.topic", topic);
+        add.accept("dlq.original.partition", entry.partition());
+        add.accept("dlq.scheduled.id", new ScheduledId(topic, entry.id()));
+        add.accept(
+                "dlq.failure.reason",
+                entry.status() == MessageStatus.UNDECIDED
+                        ? "the half message was neither committed nor rolled back"
+                        : "the topic rejected the message");
+        entry.half().ifPresent(half -> {
+            add.accept("dlq.producer.group", half.producerGroup());
+            add.accept("dlq.retry.count", half.checks());
+        });
+        return new StoredRecord(0, RecordBatch.NO_TIMESTAMP, record.key(), record.value(), headers);
+    }
+
+    /** A rejected dead letter leaves its write, so that it does not hold back the later ones. */
+    static SchedulerCommand failed(SchedulerEffect.Write write, Throwable cause) {
+        return cause instanceof DeadLetterRejected
+                ? new SchedulerCommand.Written(
+                        write.number(), Set.of(write.entries().get(0).id()), Set.of())
+                : new SchedulerCommand.WriteFailed(write.number());
+    }
+
+    private static final class DeadLetterRejected extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+
+        DeadLetterRejected(String reason) {
+            super(reason);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+package io.millrace.coordinator.share;
+
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.StoredRecord;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/**
+ * The headers that describe a dead letter. They follow the original headers, which may have the same names.
+ *
+ * @param group empty for the dead letter of a route
+ * @param topic the original topic; the partition and offset also refer to it
+ */
+public record DeadLetterHeaders(String group, String topic, int partition, long offset, String reason, int retryCount) {
+    private static final String ROUTE = "dlq.route";
+    private static final String TOPIC = "dlq.original.topic";
+    private static final List<String> NAMES = List.of(
+            "dlq.consumer.group",
+            TOPIC,
+            "dlq.original.partition",
+            "dlq.original.offset",
+            "dlq.failure.reason",
+            "dlq.retry.count");
+
+    /** Returns the name of a topic's dead-letter topic. Only its partition 0 is used. */
+    public static String topicOf(String topic) {
+        return topic + TopicName.DEAD_LETTER_SUFFIX;
+    }
+
+    /** Returns the dead letter for a record that the target of a route does not accept. */
+    public static StoredRecord ofRoute(String route, String topic, int partition, StoredRecord record, String reason) {
+        List<Header> headers = new ArrayList<>(record.headers());
+        headers.add(new Header(ROUTE, Bytes.utf8(route)));
+        return new DeadLetterHeaders("", topic, partition, record.offset(), "route " + route + ": " + reason, 0)
+                .addTo(new StoredRecord(0, 0, record.key(), record.value(), headers));
+    }
+
+    /** Returns whether a record is a copy of a route's dead letter that has returned to its original topic. */
+    public static boolean hasReturnedTo(String topic, StoredRecord record) {
+        return record.headers().stream().anyMatch(header -> header.key().equals(ROUTE))
+                && record.headers().contains(new Header(TOPIC, Bytes.utf8(topic)));
+    }
+
+    /** Returns empty if the record is not a well-formed dead letter. */
+    public static Optional<DeadLetterHeaders> parse(StoredRecord record) {
+        List<Header> own = record.headers()
+                .subList(originalHeaderCount(record), record.headers().size());
+        if (!own.stream().map(Header::key).toList().equals(NAMES)) {
+            return Optional.empty();
+        }
+        List<String> values = own.stream()
+                .map(header ->
+                        Objects.requireNonNullElse(header.value(), Bytes.EMPTY).toUtf8())
+                .toList();
+        try {
+            return Optional.of(new DeadLetterHeaders(
+                            values.get(0),
+                            values.get(1),
+                            Integer.parseInt(values.get(2)),
+                            Long.parseLong(values.get(3)),
+                            values.get(4),
+                            Integer.parseInt(values.get(5))))
+                    .filter(parsed -> parsed.partition >= 0 && parsed.offset >= 0);
+        } catch (NumberFormatException e) {
+            return Optional.empty();
+        }
+    }
+
+    /** Returns the dead letter for a record. It gets the time of its write, so that its retention starts then. */
+    StoredRecord addTo(StoredRecord original) {
+        List<Object> values = List.of(group, topic, partition, offset, reason, retryCount);
+        List<Header> headers = new ArrayList<>(original.headers());
+        for (int i = 0; i < NAMES.size(); i++) {
+            headers.add(
+                    new Header(NAMES.get(i), Bytes.wrap(values.get(i).toString().getBytes(StandardCharsets.UTF_8))));
+        }
+        return new StoredRecord(0, RecordBatch.NO_TIMESTAMP, original.key(), original.value(), headers);
+    }
+
+    /** Returns a dead letter with its original offset and headers. */
+    static StoredRecord restore(StoredRecord letter, long offset) {
+        List<Header> headers = letter.headers().subList(0, originalHeaderCount(letter));
+        return new StoredRecord(offset, letter.timestampMillis(), letter.key(), letter.value(), headers);
+    }
+
+    private static int originalHeaderCount(StoredRecord letter) {
+        return Math.max(0, letter.headers().size() - NAMES.size());
+    }
+}

@@ -1,0 +1,142 @@
+package io.millrace.coordinator.share;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.share.state.MessageLocation;
+import io.millrace.coordinator.share.state.ShareCommand;
+import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.transfer.TopicResolver;
+import io.millrace.coordinator.transfer.model.WriteId;
+import io.millrace.coordinator.transfer.model.WriteResult;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.security.quota.RateQuota;
+import io.millrace.node.security.quota.Throttle;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Principal;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * The performer of {@link ShareEffect.WriteDeadLetters}. It ignores the target's message size limit, because the added
+ * headers could put a valid message above it. Thread-safe.
+ */
+final class DeadLetterWriter {
+    /** Longer than clients usually wait, or their requests could keep the queue too long for an effect. */
+    static final long QUOTA_WAIT_MILLIS = 300_000;
+
+    private final TopicResolver topics;
+    private final DeadLetterTopics targets;
+    private final MessageReader reader;
+    private final InternalProducer producer;
+    private final RateQuota quota;
+
+    DeadLetterWriter(
+            TopicResolver topics,
+            DeadLetterTopics targets,
+            MessageReader reader,
+            InternalProducer producer,
+            RateQuota quota) {
+        this.topics = topics;
+        this.targets = targets;
+        this.reader = reader;
+        this.producer = producer;
+        this.quota = quota;
+    }
+
+    /** Writes within the consumer's produce quota. Only the attempt that succeeds is charged. */
+    CompletionStage<ShareCommand> write(ShareEffect.WriteDeadLetters effect) {
+        Principal consumer = effect.runAs().principal();
+        return quota.acquire(consumer, effect.sizeBytes(), QUOTA_WAIT_MILLIS).thenCompose(admitted -> {
+            if (!admitted) {
+                throw new ScopedFailure(
+                        ShareCommand.FailureScope.TARGET,
+                        "timed out waiting for the produce quota of " + consumer
+                                + "; raise it with `millrace quota set`");
+            }
+            return attemptOrRefund(effect);
+        });
+    }
+
+    private CompletionStage<ShareCommand> attemptOrRefund(ShareEffect.WriteDeadLetters effect) {
+        Throttle throttle = quota.of(effect.runAs().principal());
+        return CompletableFuture.completedFuture(effect)
+                .thenCompose(this::attempt)
+                .whenComplete((result, thrown) -> {
+                    if (throttle != null && thrown != null) {
+                        throttle.refund(effect.sizeBytes());
+                    }
+                });
+    }
+
+    private CompletionStage<ShareCommand> attempt(ShareEffect.WriteDeadLetters effect) {
+        List<MessageLocation> messages = effect.messages().stream()
+                .map(ShareEffect.FailedMessage::location)
+                .toList();
+        TopicMetadata source = topics.find(effect.topicId()).orElse(null);
+        CompletionStage<Set<MessageLocation>> lost = source == null
+                ? CompletableFuture.completedFuture(Set.copyOf(messages))
+                : targets.partitionFor(source).thenCompose(target -> reader.read(messages, 2 * WriteId.BATCH_BYTES_MAX)
+                        .thenCompose(records -> append(effect, source.name(), target, records)));
+        return lost.thenApply(locations -> new ShareCommand.DeadLettersWritten(effect.group(), effect.id(), locations));
+    }
+
+    /** Returns the messages whose records no longer exist. */
+    private CompletionStage<Set<MessageLocation>> append(
+            ShareEffect.WriteDeadLetters effect,
+            String topic,
+            PartitionKey target,
+            Map<MessageLocation, Optional<StoredRecord>> records) {
+        List<StoredRecord> letters = new ArrayList<>();
+        Set<MessageLocation> lost = new HashSet<>();
+        for (ShareEffect.FailedMessage message : effect.messages()) {
+            MessageLocation at = message.location();
+            if (!records.containsKey(at)) {
+                throw new ScopedFailure(
+                        ShareCommand.FailureScope.SOURCE,
+                        "cannot read partition " + at.partition().partition() + " of " + topic);
+            }
+            var headers = new DeadLetterHeaders(
+                    effect.group(),
+                    topic,
+                    at.partition().partition(),
+                    at.offset(),
+                    message.reason(),
+                    message.retryCount());
+            records.get(at).ifPresentOrElse(record -> letters.add(headers.addTo(record)), () -> lost.add(at));
+        }
+        return producer.write(effect.write(), target, letters).thenApply(result -> {
+            if (result.status() != WriteResult.Status.WRITTEN) {
+                throw new ScopedFailure(
+                        result.rejected().isEmpty()
+                                ? ShareCommand.FailureScope.TARGET
+                                : ShareCommand.FailureScope.RECORD,
+                        "cannot write to " + DeadLetterHeaders.topicOf(topic) + ": " + result.status() + " "
+                                + result.reason());
+            }
+            return lost;
+        });
+    }
+
+    static ShareCommand failed(ShareEffect.WriteDeadLetters effect, Throwable cause) {
+        return new ShareCommand.DeadLettersFailed(
+                effect.group(),
+                effect.id(),
+                cause instanceof ScopedFailure known ? known.scope : ShareCommand.FailureScope.TARGET);
+    }
+
+    private static final class ScopedFailure extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+        final ShareCommand.FailureScope scope;
+
+        ScopedFailure(ShareCommand.FailureScope scope, String message) {
+            super(message);
+            this.scope = scope;
+        }
+    }
+}

@@ -1,0 +1,137 @@
+package io.millrace.coordinator.share;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.runtime.CoordinatorJson;
+import io.millrace.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.coordinator.share.state.ShareCommand;
+import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.coordinator.share.state.ShareRecord;
+import io.millrace.coordinator.share.state.ShareReply;
+import io.millrace.coordinator.share.state.ShareStateMachine;
+import io.millrace.coordinator.transfer.BackgroundAccess;
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.coordinator.transfer.TopicResolver;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.error.ApiError;
+import io.millrace.protocol.TopicName;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+import java.util.function.ObjLongConsumer;
+import java.util.function.Supplier;
+import java.util.function.ToIntFunction;
+
+/** The definition of the share coordinator for the coordinator runtime. Thread-safe. */
+public final class ShareCoordinator implements CoordinatorType<ShareCommand, ShareRecord, ShareReply> {
+    private static final ShareRecordCodec RECORDS = new ShareRecordCodec();
+
+    private final ShareLimits limits;
+    private final int brokerId;
+    private final LongSupplier wallMillis;
+    private final ObjLongConsumer<ShareEffect.Outcome> counter;
+    private final CompletableFuture<ShareScanner> scanner = new CompletableFuture<>();
+    private final CompletableFuture<DeadLetterWriter> deadLetters = new CompletableFuture<>();
+    private final Set<ShareStateMachine> loaded = ConcurrentHashMap.newKeySet();
+
+    /** @param counter receives the number of messages with an outcome, once that is durable */
+    public ShareCoordinator(
+            ShareLimits limits, int brokerId, LongSupplier wallMillis, ObjLongConsumer<ShareEffect.Outcome> counter) {
+        this.limits = limits;
+        this.brokerId = brokerId;
+        this.wallMillis = wallMillis;
+        this.counter = counter;
+    }
+
+    /** Supplies the access to other partitions, which is created later. Effects wait for it. */
+    public void connect(
+            Supplier<ClusterMetadata> metadata,
+            PartitionReader reader,
+            InternalProducer producer,
+            ControllerClient controller,
+            BackgroundAccess access) {
+        TopicResolver topics = new TopicResolver(metadata);
+        scanner.complete(new ShareScanner(
+                topics, reader, access, count -> counter.accept(ShareEffect.Outcome.FILTER_FAILED, count)));
+        deadLetters.complete(new DeadLetterWriter(
+                topics,
+                new DeadLetterTopics(metadata, controller),
+                new MessageReader(reader, /* readCommitted= */ false),
+                producer,
+                access.quotas().produce()));
+    }
+
+    /** Returns the sum of one figure over this broker's coordinators. */
+    public int total(ToIntFunction<ShareStateMachine.Load> figure) {
+        return loaded.stream().map(ShareStateMachine::load).mapToInt(figure).sum();
+    }
+
+    @Override
+    public String topic() {
+        return TopicName.SHARES;
+    }
+
+    @Override
+    public RecordCodec<ShareRecord> records() {
+        return RECORDS;
+    }
+
+    @Override
+    public CoordinatorJson<ShareCommand, ShareReply> messages() {
+        return ShareCoordinatorClient.MESSAGES;
+    }
+
+    @Override
+    public ShareReply rejected(ApiError error) {
+        return new ShareReply.Rejected(error);
+    }
+
+    @Override
+    public Loader<ShareCommand, ShareRecord, ShareReply> newLoader() {
+        ShareStateMachine machine = new ShareStateMachine(limits, brokerId);
+        return new Loader<>() {
+            @Override
+            public void replay(ShareRecord record) {
+                machine.replay(record);
+            }
+
+            @Override
+            public ShareStateMachine finish(long nowMillis) {
+                machine.start(nowMillis, wallMillis.getAsLong());
+                loaded.add(machine);
+                return machine;
+            }
+        };
+    }
+
+    @Override
+    public void onUnloaded(CoordinatorStateMachine<ShareCommand, ShareRecord, ShareReply> machine) {
+        loaded.remove((ShareStateMachine) machine);
+    }
+
+    @Override
+    public CompletionStage<Optional<ShareCommand>> perform(Effect effect) {
+        if (effect instanceof ShareEffect.Scan scan) {
+            return scanner.thenCompose(it -> it.scan(scan)).thenApply(Optional::of);
+        } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
+            return deadLetters.thenCompose(it -> it.write(write)).thenApply(Optional::of);
+        }
+        ShareEffect.Count count = (ShareEffect.Count) effect;
+        counter.accept(count.outcome(), count.messages());
+        return CompletableFuture.completedFuture(Optional.empty());
+    }
+
+    @Override
+    public Optional<ShareCommand> failureCommand(Effect effect, Throwable cause) {
+        return effect instanceof ShareEffect.WriteDeadLetters write
+                ? Optional.of(DeadLetterWriter.failed(write, cause))
+                : Optional.empty();
+    }
+}

@@ -1,0 +1,178 @@
+package io.millrace.coordinator.share;
+
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.filter.FilterScan;
+import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.share.state.MessageLocation;
+import io.millrace.coordinator.share.state.ShareCommand;
+import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.transfer.BackgroundAccess;
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.coordinator.transfer.TopicResolver;
+import io.millrace.coordinator.transfer.model.ReadResult;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordLimits;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.security.Operation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.function.LongConsumer;
+import net.jpountz.xxhash.XXHash64;
+import net.jpountz.xxhash.XXHashFactory;
+import org.jspecify.annotations.Nullable;
+
+/** The performer of {@link ShareEffect.Scan}. Thread-safe. */
+public final class ShareScanner {
+    private static final int READ_BYTES = 1 << 20;
+    /** The hashes are stored, so the function must never change. A collision only makes two keys wait for each other. */
+    private static final XXHash64 KEY_HASH = XXHashFactory.safeInstance().hash64();
+
+    private final TopicResolver topics;
+    private final PartitionReader reader;
+    private final BackgroundAccess access;
+    private final LongConsumer onFilterFailures;
+
+    ShareScanner(TopicResolver topics, PartitionReader reader, BackgroundAccess access, LongConsumer onFilterFailures) {
+        this.topics = topics;
+        this.reader = reader;
+        this.access = access;
+        this.onFilterFailures = onFilterFailures;
+    }
+
+    CompletionStage<ShareCommand> scan(ShareEffect.Scan scan) {
+        long topicId = scan.redrivenTopicId() == 0 ? scan.partition().topicId() : scan.redrivenTopicId();
+        TopicMetadata topic = topics.find(topicId).orElse(null);
+        if (topic == null) {
+            return CompletableFuture.completedFuture(nothingBefore(scan, scan.offset()));
+        } else if (scan.offset() < 0) {
+            OptionalLong since = scan.offset() == ShareEffect.BY_DURATION
+                    ? OptionalLong.of(scan.sinceMillis())
+                    : OptionalLong.empty();
+            return reader.offsets(scan.partition(), since)
+                    .thenApply(offsets -> nothingBefore(scan, startOffset(scan, offsets)));
+        }
+        return awaitQuota(scan)
+                .thenCompose(admitted -> admitted && mayRead(scan, topic)
+                        ? read(scan, topic)
+                        : CompletableFuture.completedFuture(new ShareCommand.Postponed(scan.group(), scan.id())));
+    }
+
+    private static long startOffset(ShareEffect.Scan scan, PartitionReply.Offsets log) {
+        long end = scan.readCommitted() ? log.lastStableOffset() : log.highWatermark();
+        return scan.offset() == ShareEffect.EARLIEST
+                ? log.logStartOffset()
+                : log.atTimestamp().map(found -> found.offset()).orElse(end);
+    }
+
+    private CompletionStage<ShareCommand> read(ShareEffect.Scan scan, TopicMetadata topic) {
+        return reader.withIsolation(scan.readCommitted())
+                .read(
+                        scan.partition(),
+                        scan.offset(),
+                        scan.recordsMax(),
+                        READ_BYTES,
+                        scan.waitMillis(),
+                        read -> select(scan, topic, read))
+                .exceptionally(thrown -> {
+                    // Kafka's API can set a start offset that the log has not reached yet.
+                    if (ApiException.unwrap(thrown) instanceof ApiException known
+                            && known.error() instanceof ApiError.OffsetOutOfRange) {
+                        return new ShareCommand.Postponed(scan.group(), scan.id());
+                    }
+                    throw new CompletionException(ApiException.unwrap(thrown));
+                });
+    }
+
+    /** A scan is charged only for the records that it skips. The others are charged when they are delivered or fail. */
+    private CompletionStage<Boolean> awaitQuota(ShareEffect.Scan scan) {
+        return scan.filter().isEmpty() && scan.redrivenTopicId() == 0
+                ? CompletableFuture.completedFuture(true)
+                : access.quotas().fetch().acquire(scan.runAs().principal(), 0, DeadLetterWriter.QUOTA_WAIT_MILLIS);
+    }
+
+    private boolean mayRead(ShareEffect.Scan scan, TopicMetadata topic) {
+        return !scan.unattended()
+                || access.denial(scan.runAs(), Operation.READ, topic.name()).isEmpty();
+    }
+
+    private static ShareCommand nothingBefore(ShareEffect.Scan scan, long offset) {
+        return new ShareCommand.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
+    }
+
+    private ShareCommand select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read) {
+        FilterScan filter = RecordFilter.compile(scan.filter()).scan();
+        List<ShareCommand.ScannedMessage> messages = new ArrayList<>();
+        long next = read.nextOffset();
+        long selectedBytes = 0;
+        for (StoredRecord record : read.records()) {
+            if (filter.isExhausted()) {
+                next = record.offset();
+                break;
+            } else if (filter.test(record) == RecordFilter.Result.MATCH) {
+                Optional<MessageLocation> location = locate(scan, topic, record);
+                if (location.isPresent()) {
+                    ShareCommand.ScannedMessage message = describe(location.get(), topic, record);
+                    selectedBytes += message.sizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
+                    messages.add(message);
+                }
+            }
+        }
+        onFilterFailures.accept(filter.failures());
+        access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
+        return new ShareCommand.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
+    }
+
+    private static Optional<MessageLocation> locate(ShareEffect.Scan scan, TopicMetadata topic, StoredRecord record) {
+        if (scan.redrivenTopicId() == 0) {
+            return Optional.of(new MessageLocation(scan.partition(), record.offset()));
+        }
+        return locateDeadLetter(scan.group(), topic, scan.partition().topicId(), record);
+    }
+
+    /** Returns the message that a record of a dead-letter topic holds, unless it is from another group or topic. */
+    public static Optional<MessageLocation> locateDeadLetter(
+            String group, TopicMetadata topic, long deadLetterTopicId, StoredRecord record) {
+        return DeadLetterHeaders.parse(record)
+                .filter(letter -> letter.group().equals(group) && letter.topic().equals(topic.name()))
+                .map(letter -> new MessageLocation(
+                        // The topic may have been recreated with fewer partitions.
+                        new PartitionKey(topic.id(), letter.partition() % topic.partitionCount()),
+                        letter.offset(),
+                        deadLetterTopicId,
+                        record.offset()));
+    }
+
+    /** Returns what a group tracks about a record. */
+    public static ShareCommand.ScannedMessage describe(
+            MessageLocation location, TopicMetadata topic, StoredRecord record) {
+        int size = InternalProducer.sizeOf(record) + headerOverheadBytes(record);
+        return new ShareCommand.ScannedMessage(location, hash(topic, record.key()), record.timestampMillis(), size);
+    }
+
+    private static int headerOverheadBytes(StoredRecord record) {
+        return RecordLimits.headerOverheadBytes(record.headers().size());
+    }
+
+    private static long hash(TopicMetadata topic, @Nullable Bytes key) {
+        // The seed is not the topic id, because a backup carries the hashes to a cluster with other ids.
+        return key == null
+                ? 0
+                : KEY_HASH.hash(
+                                key.unsafeArray(),
+                                key.unsafeOffset(),
+                                key.size(),
+                                topic.name().hashCode())
+                        | 1;
+    }
+}

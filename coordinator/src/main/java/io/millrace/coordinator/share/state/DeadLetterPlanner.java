@@ -1,0 +1,159 @@
+package io.millrace.coordinator.share.state;
+
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.transfer.model.WriteId;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * The writes of one group to its dead-letter topics, one at a time per topic. The messages and the number of a write
+ * are committed before it starts. The next coordinator repeats exactly that write, and the partition deduplicates it.
+ *
+ * <p>A write has messages of one source partition. If it fails because of that partition or a record, later writes
+ * overtake it. They use another producer id, so that the dead-letter topic does not treat the failed one as written.
+ */
+final class DeadLetterPlanner {
+    /** An upper bound on the size of the headers that a dead letter gains. */
+    private static final int HEADER_BYTES = 2_048;
+
+    /** The approximate size of those headers without the group and the reason. */
+    private static final int FIXED_HEADER_BYTES = 128;
+
+    private static final int WRITES_PER_TOPIC_MAX = 100;
+
+    private final ShareGroupState state;
+    private final ShareContext context;
+    private final Map<Long, Long> numbersByEffect = new HashMap<>();
+    private final Map<Long, ShareCommand.FailureScope> failuresByNumber = new HashMap<>();
+
+    DeadLetterPlanner(ShareGroupState state, ShareContext context) {
+        this.state = state;
+        this.context = context;
+    }
+
+    void startWrites() {
+        MessageIndex index = state.index();
+        failuresByNumber.keySet().retainAll(index.writingByNumber.keySet());
+        index.deadLettersFailing = !failuresByNumber.isEmpty();
+        if (!state.settings.deadLetters()) {
+            state.finish(
+                    index.failedBySource.values().stream().flatMap(Set::stream).toList(),
+                    ShareEffect.Outcome.DISCARDED);
+        } else if (!index.failedBySource.isEmpty()) {
+            commitIntents(index);
+        }
+        Set<Long> inFlight = Set.copyOf(numbersByEffect.values());
+        index.writingByNumber.forEach((number, writing) -> {
+            if (!inFlight.contains(number)) {
+                numbersByEffect.put(++context.lastEffectId, number);
+                context.effects.add(new ShareEffect.WriteDeadLetters(
+                        state.name,
+                        context.lastEffectId,
+                        writing.first().stored.getTopicId(),
+                        writeOf(writing.first()),
+                        writing.stream().map(DeadLetterPlanner::describe).toList(),
+                        state.consumer(),
+                        writing.stream().mapToLong(this::chargedBytes).sum()));
+            }
+        });
+    }
+
+    private void commitIntents(MessageIndex index) {
+        // The first message of each unfinished write, by topic.
+        Map<Long, List<TrackedMessage>> unfinished = index.writingByNumber.values().stream()
+                .map(NavigableSet::first)
+                .collect(Collectors.groupingBy(message -> message.stored.getTopicId()));
+        List<NavigableSet<TrackedMessage>> sources = new ArrayList<>(index.failedBySource.values());
+        sources.sort(Comparator.comparing(NavigableSet::first));
+        for (NavigableSet<TrackedMessage> failed : sources) {
+            TrackedMessage next = failed.first();
+            List<TrackedMessage> earlier =
+                    unfinished.computeIfAbsent(next.stored.getTopicId(), id -> new ArrayList<>());
+            if (earlier.size() < WRITES_PER_TOPIC_MAX && earlier.stream().allMatch(it -> mayOvertake(next, it))) {
+                long number = earlier.stream()
+                        .mapToLong(it -> writeOf(it).nextIndependentNumber())
+                        .reduce(state.header.getWriteNumber() + 1, Math::max);
+                commitIntent(failed, number);
+                earlier.add(next);
+            }
+        }
+    }
+
+    private boolean mayOvertake(TrackedMessage next, TrackedMessage writing) {
+        ShareCommand.FailureScope scope = failuresByNumber.get(writing.delivery.getWriteNumber());
+        return scope == ShareCommand.FailureScope.RECORD
+                || (scope == ShareCommand.FailureScope.SOURCE && !next.source().equals(writing.source()));
+    }
+
+    private WriteId writeOf(TrackedMessage writing) {
+        return new WriteId(state.header.getWriter(), writing.delivery.getWriteNumber());
+    }
+
+    private static ShareEffect.FailedMessage describe(TrackedMessage message) {
+        return new ShareEffect.FailedMessage(
+                message.location(), Math.max(0, message.delivery.getCount() - 1), message.delivery.getReason());
+    }
+
+    private long chargedBytes(TrackedMessage message) {
+        return (long) message.stored.getSizeBytes()
+                + FIXED_HEADER_BYTES
+                + state.name.length()
+                + message.delivery.getReasonBytes().size();
+    }
+
+    private void commitIntent(NavigableSet<TrackedMessage> failed, long number) {
+        List<TrackedMessage> batch = new ArrayList<>();
+        long bytes = 0;
+        for (TrackedMessage message : failed) {
+            bytes += message.stored.getSizeBytes() + HEADER_BYTES;
+            if (bytes > WriteId.BATCH_BYTES_MAX && !batch.isEmpty()) {
+                break;
+            }
+            batch.add(message);
+        }
+        state.write(state.header.toBuilder().setWriteNumber(number));
+        state.transition(batch, message -> message.delivery.toBuilder()
+                .setStatus(Status.WRITING)
+                .setWriteNumber(number));
+    }
+
+    void onWritten(ShareCommand.DeadLettersWritten result) {
+        Long number = numbersByEffect.remove(result.effectId());
+        NavigableSet<TrackedMessage> writing =
+                number == null ? null : state.index().writingByNumber.get(number);
+        if (writing != null) {
+            List<TrackedMessage> lost = new ArrayList<>();
+            List<TrackedMessage> written = new ArrayList<>();
+            writing.forEach(message -> (result.lost().contains(message.location()) ? lost : written).add(message));
+            state.finish(lost, ShareEffect.Outcome.LOST);
+            state.finish(written, ShareEffect.Outcome.DEAD_LETTERED);
+        }
+    }
+
+    void onFailed(ShareCommand.DeadLettersFailed result) {
+        Long number = numbersByEffect.remove(result.effectId());
+        if (number != null) {
+            failuresByNumber.put(number, result.scope());
+        }
+    }
+
+    /** Returns a message of a write, unless it is finished. */
+    Optional<TrackedMessage> find(ShareEffect.WriteDeadLetters effect, int index) {
+        MessageLocation location = effect.messages().get(index).location();
+        return state
+                .index()
+                .writingByNumber
+                .getOrDefault(effect.write().number(), Collections.emptyNavigableSet())
+                .stream()
+                .filter(it -> it.location().equals(location) && writeOf(it).equals(effect.write()))
+                .findFirst();
+    }
+}

@@ -1,0 +1,28 @@
+package io.millrace.coordinator.share.state;
+
+import io.millrace.node.routing.PartitionKey;
+
+/**
+ * The identity of a message, and the place of its payload.
+ *
+ * @param partition the original partition
+ * @param offset the original offset
+ * @param deadLetterTopicId for a redriven message, the topic whose partition 0 holds the payload; otherwise 0
+ */
+public record MessageLocation(PartitionKey partition, long offset, long deadLetterTopicId, long deadLetterOffset) {
+    public MessageLocation(PartitionKey partition, long offset) {
+        this(partition, offset, 0, 0);
+    }
+
+    public boolean redriven() {
+        return deadLetterTopicId != 0;
+    }
+
+    public PartitionKey payloadPartition() {
+        return redriven() ? new PartitionKey(deadLetterTopicId, 0) : partition;
+    }
+
+    public long payloadOffset() {
+        return redriven() ? deadLetterOffset : offset;
+    }
+}

@@ -1,0 +1,385 @@
+package io.millrace.coordinator.share.state;
+
+import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.format.StoredShareMessages;
+import io.millrace.coordinator.format.StoredShareReset;
+import io.millrace.coordinator.share.state.ShareEffect.Outcome;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.PartitionKey;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.LongPredicate;
+import java.util.stream.Stream;
+
+/**
+ * The cursors of one group. It scans a partition while consumers ask for its topic and it has few deliverable messages,
+ * which takes it past the messages of blocked keys. Each cursor has at most one current scan.
+ */
+final class ScanPlanner {
+    static final int REDRIVE_PARTITION = -1;
+    private static final int RECORDS_MAX = 2_000;
+    private static final long DEMAND_MILLIS = 30_000;
+    private static final long LONG_POLL_MILLIS = 5_000;
+    /** Beyond this number of scans, they wait only briefly, because the runtime limits the effects in flight. */
+    private static final int LONG_POLLS_MAX = 512;
+
+    private static final long SHORT_POLL_MILLIS = 200;
+    static final int SCANS_MAX = 10_000;
+
+    private static final ApiError NEVER_CONSUMED =
+            new ApiError.InvalidRequest("topic", "has never been consumed by the group");
+
+    private final ShareGroupState state;
+    private final ShareContext context;
+    private final Map<Long, ShareEffect.Scan> inFlight = new HashMap<>();
+
+    /** The id of each cursor's current scan. Other scans in flight are from before a reset, and are ignored. */
+    private final Map<PartitionKey, Long> scanning = new HashMap<>();
+
+    private final Map<Long, Long> demandUntilMillis = new HashMap<>();
+    private final Map<PartitionKey, Long> logStarts = new HashMap<>();
+
+    ScanPlanner(ShareGroupState state, ShareContext context) {
+        this.state = state;
+        this.context = context;
+    }
+
+    /** Adds the missing cursors of a topic. Partitions that are added to a known topic are read from their start. */
+    Optional<ApiError> subscribe(ShareCommand.SubscribedTopic topic) {
+        int known = cursorsOf(topic.id()).size();
+        Optional<ApiError> full = checkNewCursors(topic, topic.partitions() - known);
+        if (full.isPresent()) {
+            return full;
+        }
+        long start = state.settings.kafkaDefaults() ? ShareEffect.UNDECIDED : state.settings.startPosition();
+        for (int partition = known; partition < topic.partitions(); partition++) {
+            state.write(StoredCursor.newBuilder()
+                    .setTopicId(topic.id())
+                    .setPartition(partition)
+                    .setPosition(known == 0 ? start : ShareEffect.EARLIEST));
+        }
+        return Optional.empty();
+    }
+
+    private Optional<ApiError> checkNewCursors(ShareCommand.SubscribedTopic topic, int count) {
+        if (count > 0 && state.cursors.size() + count > context.limits.partitionsMax()) {
+            return Optional.of(new ApiError.InvalidRequest(
+                    "topics",
+                    "with topic '" + topic.name() + "', the group would have more than "
+                            + context.limits.partitionsMax() + " partitions; use several groups"));
+        }
+        return context.partitions.check(state.owner(), count);
+    }
+
+    ShareReply reset(ShareCommand.Reset command, LongPredicate isDeleted) {
+        StoredShareReset.Builder reset = StoredShareReset.newBuilder();
+        int added = 0;
+        for (ShareCommand.StartOffsets start : command.starts()) {
+            ShareCommand.SubscribedTopic topic = start.topic();
+            added += Math.max(0, topic.partitions() - cursorsOf(topic.id()).size());
+            Optional<ApiError> error = isDeleted.test(topic.id())
+                    ? Optional.of(new ApiError.UnknownTopic(topic.name()))
+                    : checkNewCursors(topic, added);
+            if (error.isPresent()) {
+                return new ShareReply.Rejected(error.get());
+            }
+            addCursors(start, reset);
+        }
+        Set<Long> removed = new TreeSet<>(command.removedTopicIds());
+        removed.removeIf(id -> cursorsOf(id).isEmpty());
+        state.write(ShareGroupState.newRecord().setReset(reset.addAllRemovedTopicIds(removed)));
+        reset.getCursorsList().forEach(cursor -> scanning.remove(ShareGroupState.keyOf(cursor)));
+        scanning.keySet().retainAll(state.cursors.keySet());
+        demandUntilMillis.clear();
+        logStarts.clear();
+        return new ShareReply.WasReset(removed);
+    }
+
+    /** Adds the topic's missing cursors too, because {@link #subscribe} expects them to have no gaps. */
+    private void addCursors(ShareCommand.StartOffsets start, StoredShareReset.Builder reset) {
+        long topicId = start.topic().id();
+        long unnamed = cursorsOf(topicId).isEmpty() ? ShareEffect.UNDECIDED : ShareEffect.EARLIEST;
+        for (int partition = 0; partition < start.topic().partitions(); partition++) {
+            StoredCursor known = state.cursors.get(new PartitionKey(topicId, partition));
+            StoredCursor.Builder cursor = known != null
+                    ? known.toBuilder()
+                    : StoredCursor.newBuilder().setTopicId(topicId).setPartition(partition);
+            Long offset = start.offsets().get(partition);
+            if (offset != null) {
+                reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset));
+            } else if (known == null) {
+                reset.addCursors(cursor.setPosition(unnamed));
+            }
+        }
+    }
+
+    private Collection<StoredCursor> cursorsOf(long topicId) {
+        return state.cursors
+                .subMap(new PartitionKey(topicId, 0), new PartitionKey(topicId, Integer.MAX_VALUE))
+                .values();
+    }
+
+    boolean hasStartOffsets(long topicId) {
+        return cursorsOf(topicId).stream()
+                .map(StoredCursor::getPosition)
+                .noneMatch(position -> position == ShareEffect.LATEST || position == ShareEffect.BY_DURATION);
+    }
+
+    /** As in Kafka, {@code auto.offset.reset} can still change between a member's join and its first fetch. */
+    void decideStart(long topicId) {
+        cursorsOf(topicId).stream()
+                .filter(cursor -> cursor.getPosition() == ShareEffect.UNDECIDED)
+                .toList()
+                .forEach(cursor -> state.write(cursor.toBuilder().setPosition(state.settings.startPosition())));
+    }
+
+    void onDemand(long topicId) {
+        decideStart(topicId);
+        if (!cursorsOf(topicId).isEmpty()) {
+            demandUntilMillis.put(topicId, context.nowMillis + DEMAND_MILLIS);
+        }
+    }
+
+    void removeDeleted(LongPredicate isDeleted) {
+        state.cursors.values().stream()
+                .flatMap(cursor -> Stream.of(cursor.getTopicId(), cursor.getDeadLetterTopicId()))
+                .filter(id -> id != 0 && isDeleted.test(id))
+                .distinct()
+                .toList()
+                .forEach(id -> state.write(ShareGroupState.newRecord().setTopicDeleted(id)));
+        demandUntilMillis.keySet().removeIf(isDeleted::test);
+        logStarts.keySet().removeIf(partition -> isDeleted.test(partition.topicId()));
+    }
+
+    Optional<ApiError> resolveDeadLetters(ShareCommand.ResolveDeadLetters command) {
+        if (cursorsOf(command.topicId()).isEmpty()) {
+            return Optional.of(NEVER_CONSUMED);
+        }
+        StoredCursor.Builder cursor = redriveCursor(command.topicId(), command.deadLetterTopicId());
+        if (cursor.getDeadLetterTopicId() == command.deadLetterTopicId()
+                && command.endOffset() > cursor.getResolvedOffset()) {
+            if (command.redrive() && cursor.getPosition() >= cursor.getEndOffset()) {
+                cursor.setPosition(cursor.getResolvedOffset());
+            } else if (command.redrive() && cursor.getResolvedOffset() > cursor.getEndOffset()) {
+                return Optional.of(new ApiError.PolicyViolation(
+                        "a redrive from before the last purge is in progress; let the group consume it, and retry"));
+            }
+            cursor.setResolvedOffset(command.endOffset())
+                    .setEndOffset(command.redrive() ? command.endOffset() : cursor.getEndOffset());
+        }
+        state.write(pruned(cursor)); // also without a change, so that a deposed coordinator cannot confirm it
+        return Optional.empty();
+    }
+
+    /** Returns the cursor for this dead-letter topic, or for a newer one that has replaced it. */
+    private StoredCursor.Builder redriveCursor(long topicId, long deadLetterTopicId) {
+        StoredCursor known = state.cursors.get(new PartitionKey(topicId, REDRIVE_PARTITION));
+        return known != null && known.getDeadLetterTopicId() >= deadLetterTopicId
+                ? known.toBuilder()
+                : StoredCursor.newBuilder()
+                        .setTopicId(topicId)
+                        .setPartition(REDRIVE_PARTITION)
+                        .setDeadLetterTopicId(deadLetterTopicId);
+    }
+
+    Optional<ApiError> redriveOne(ShareCommand.ScannedMessage letter, LongPredicate isDeleted) {
+        MessageLocation at = letter.location();
+        long offset = at.deadLetterOffset();
+        StoredCursor.Builder cursor = redriveCursor(at.partition().topicId(), at.deadLetterTopicId());
+        int remembered = state.cursors.values().stream()
+                .mapToInt(StoredCursor::getRedrivenOffsetsCount)
+                .sum();
+        if (cursorsOf(cursor.getTopicId()).isEmpty()) {
+            return Optional.of(NEVER_CONSUMED);
+        } else if (isDeleted.test(at.deadLetterTopicId()) || cursor.getDeadLetterTopicId() != at.deadLetterTopicId()) {
+            return Optional.of(new ApiError.InvalidRequest("topic", "its dead-letter topic was deleted"));
+        } else if (offset < cursor.getResolvedOffset()
+                || cursor.getRedrivenOffsetsList().contains(offset)) {
+            return Optional.of(
+                    new ApiError.InvalidRequest("offset", "dead letter " + offset + " was already redriven or purged"));
+        } else if (remembered >= ShareLimits.SINGLE_REDRIVES_MAX) {
+            return Optional.of(new ApiError.PolicyViolation("the group has redriven " + remembered
+                    + " dead letters individually, which is the limit; redrive or purge all remaining ones"));
+        } else if (capacity() < 1) {
+            return Optional.of(new ApiError.PolicyViolation("the group has " + state.messages.size()
+                    + " unfinished messages, which is its limit; let it consume some, and retry"));
+        }
+        track(List.of(letter), offset + 1);
+        state.write(cursor.addRedrivenOffsets(offset));
+        return Optional.empty();
+    }
+
+    /** Forgets the individually redriven offsets that no scan will reach. */
+    private static StoredCursor.Builder pruned(StoredCursor.Builder cursor) {
+        List<Long> ahead = cursor.getRedrivenOffsetsList().stream()
+                .filter(offset -> offset >= cursor.getResolvedOffset()
+                        || (offset >= cursor.getPosition() && offset < cursor.getEndOffset()))
+                .toList();
+        return cursor.clearRedrivenOffsets().addAllRedrivenOffsets(ahead);
+    }
+
+    /** Returns how many more messages the group may track. */
+    private int capacity() {
+        ShareLimits limits = context.limits;
+        int own = state.messages.size();
+        return Math.max(limits.groupTrackedMin() - own, Math.min(limits.groupTrackedMax() - own, (int)
+                context.tracked.available(state.owner())));
+    }
+
+    int inFlightCount() {
+        return inFlight.size();
+    }
+
+    void startScans() {
+        long inFlightMax = inFlight.size() + context.scans.available(state.owner());
+        int stock = Math.max(1, context.limits.readAhead() / Math.max(1, state.cursors.size()));
+        // A nearly full group would read a whole batch for each message that it finishes.
+        boolean hasCapacity = capacity() * 2 >= context.limits.groupTrackedMin()
+                && state.index().deadLetterBacklog() < context.limits.inFlightMax() / 4;
+        state.cursors.forEach((key, cursor) -> {
+            if (!scanning.containsKey(key)
+                    && cursor.getPosition() != ShareEffect.UNDECIDED
+                    && inFlight.size() < inFlightMax
+                    && context.scansInFlight < SCANS_MAX
+                    && (cursor.getPosition() < 0 || (hasCapacity && needsMessages(key, cursor, stock)))) {
+                boolean isRedrive = key.partition() == REDRIVE_PARTITION;
+                ShareEffect.Scan scan = new ShareEffect.Scan(
+                        state.name,
+                        ++context.lastEffectId,
+                        sourceOf(cursor),
+                        cursor.getPosition(),
+                        isRedrive ? key.topicId() : 0,
+                        isRedrive ? "" : state.settings.filter(),
+                        Math.min(RECORDS_MAX, Math.max(stock, context.limits.groupTrackedMin())),
+                        ++context.scansInFlight <= LONG_POLLS_MAX ? LONG_POLL_MILLIS : SHORT_POLL_MILLIS,
+                        state.consumer(),
+                        !isRedrive && cursor.getPosition() >= 0 && !hasDemand(key),
+                        isRedrive || state.settings.readCommitted(),
+                        Math.max(0, context.nowMillis - state.settings.startAgeMillis()));
+                inFlight.put(scan.id(), scan);
+                scanning.put(key, scan.id());
+                context.effects.add(scan);
+            }
+        });
+    }
+
+    private static PartitionKey sourceOf(StoredCursor cursor) {
+        return cursor.getPartition() == REDRIVE_PARTITION
+                ? new PartitionKey(cursor.getDeadLetterTopicId(), 0)
+                : ShareGroupState.keyOf(cursor);
+    }
+
+    private boolean needsMessages(PartitionKey key, StoredCursor cursor, int stock) {
+        var deliverable = state.index().deliverable;
+        if (key.partition() == REDRIVE_PARTITION) {
+            return cursor.getPosition() < cursor.getEndOffset()
+                    && deliverable.values().stream().mapToInt(Set::size).sum() < 3 * context.limits.readAhead();
+        }
+        return (state.settings.ttlMillis() > 0 || hasDemand(key))
+                && deliverable
+                                .getOrDefault(key, Collections.emptyNavigableSet())
+                                .size()
+                        < stock;
+    }
+
+    private boolean hasDemand(PartitionKey key) {
+        return demandUntilMillis.getOrDefault(key.topicId(), 0L) > context.nowMillis;
+    }
+
+    private static PartitionKey cursorKeyOf(ShareEffect.Scan scan) {
+        return scan.redrivenTopicId() != 0
+                ? new PartitionKey(scan.redrivenTopicId(), REDRIVE_PARTITION)
+                : scan.partition();
+    }
+
+    void cancel(long effectId) {
+        Optional.ofNullable(inFlight.remove(effectId)).ifPresent(scan -> scanning.remove(cursorKeyOf(scan), effectId));
+    }
+
+    void onScanned(ShareCommand.Scanned result) {
+        ShareEffect.Scan scan = inFlight.remove(result.effectId());
+        if (scan == null) {
+            return; // the scan of a deleted group with the same name
+        }
+        boolean isRedrive = scan.redrivenTopicId() != 0;
+        PartitionKey key = cursorKeyOf(scan);
+        boolean isCurrent = scanning.remove(key, scan.id());
+        StoredCursor cursor = state.cursors.get(key);
+        if (!isCurrent
+                || cursor == null
+                || !sourceOf(cursor).equals(scan.partition())
+                || (!isRedrive && scan.readCommitted() != state.settings.readCommitted())
+                || (!isRedrive && !scan.filter().equals(state.settings.filter()))) {
+            return;
+        }
+        Set<Long> redriven = new HashSet<>(cursor.getRedrivenOffsetsList());
+        long next = track(
+                result.messages().stream()
+                        .filter(it -> !redriven.contains(it.location().deadLetterOffset()))
+                        .toList(),
+                isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
+        if (next > cursor.getPosition()) {
+            state.write(pruned(cursor.toBuilder().setPosition(next)));
+        }
+        if (!isRedrive && scan.offset() >= 0 && result.logStartOffset() > scan.offset()) {
+            state.countFinished(key, Outcome.LOST, Math.min(next, result.logStartOffset()) - scan.offset());
+        }
+        dropDeletedRecords(scan.partition(), result.logStartOffset());
+    }
+
+    /** Tracks the messages below an offset as far as the limits allow, and returns the next offset to scan. */
+    private long track(List<ShareCommand.ScannedMessage> found, long endOffset) {
+        StoredShareMessages.Builder added = StoredShareMessages.newBuilder();
+        long sequence = state.messages.isEmpty() ? 0 : state.messages.lastKey();
+        long next = endOffset;
+        int capacity = capacity();
+        for (ShareCommand.ScannedMessage message : found) {
+            MessageLocation location = message.location();
+            if (location.payloadOffset() >= endOffset || added.getMessagesCount() >= capacity) {
+                next = Math.min(endOffset, location.payloadOffset());
+                break;
+            }
+            boolean startsNow = location.redriven() || message.timestampMillis() < 0;
+            added.addMessages(StoredShareMessage.newBuilder()
+                    .setSequence(++sequence)
+                    .setTopicId(location.partition().topicId())
+                    .setPartition(location.partition().partition())
+                    .setOffset(location.offset())
+                    .setDeadLetterTopicId(location.deadLetterTopicId())
+                    .setDeadLetterOffset(location.deadLetterOffset())
+                    .setKeyHash(message.keyHash())
+                    .setTimestampMillis(
+                            startsNow ? context.nowMillis : Math.min(context.nowMillis, message.timestampMillis()))
+                    .setSizeBytes(message.sizeBytes()));
+        }
+        if (added.getMessagesCount() > 0) {
+            state.write(ShareGroupState.newRecord().setMessages(added));
+            state.count(Outcome.REDRIVEN, found.get(0).location().redriven() ? added.getMessagesCount() : 0);
+        }
+        return next;
+    }
+
+    /** Finishes the waiting messages that retention has overtaken. A leased one can still be acknowledged. */
+    private void dropDeletedRecords(PartitionKey partition, long logStartOffset) {
+        if (logStartOffset > logStarts.getOrDefault(partition, 0L)) {
+            logStarts.put(partition, logStartOffset);
+            state.finish(
+                    state.messages.values().stream()
+                            .filter(message ->
+                                    message.status() == Status.AVAILABLE || message.status() == Status.DELAYED)
+                            .filter(message -> message.location().payloadOffset() < logStartOffset
+                                    && message.location().payloadPartition().equals(partition))
+                            .toList(),
+                    Outcome.LOST);
+        }
+    }
+}

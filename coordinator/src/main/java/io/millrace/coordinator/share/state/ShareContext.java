@@ -1,0 +1,62 @@
+package io.millrace.coordinator.share.state;
+
+import io.millrace.coordinator.runtime.Decision;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.StateChange;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** What the groups of one state machine share: the current event's time and output, and the use of the limits. */
+final class ShareContext {
+    private static final int MEMBERS_MAX = 10_000;
+    private static final int PARTITIONS_MAX = 50_000;
+
+    final ShareLimits limits;
+    final Capacity groups;
+    final Capacity tracked;
+    final Capacity members = new Capacity("share_members", MEMBERS_MAX);
+    final Capacity partitions = new Capacity("share_partitions", PARTITIONS_MAX);
+    final Capacity scans = new Capacity("share_scans", ScanPlanner.SCANS_MAX);
+    final List<ShareRecord> records = new ArrayList<>();
+    final List<StateChange.Completion<ShareReply>> completions = new ArrayList<>();
+    final List<Effect> effects = new ArrayList<>();
+    Optional<Decision.Deferral> deferral = Optional.empty();
+    /** Milliseconds since the epoch. It follows the monotonic clock after loading. */
+    long nowMillis;
+
+    /** The sender of the current command. */
+    Owner caller = Owner.NONE;
+
+    long lastEffectId;
+    long lastWaitId;
+    int scansInFlight;
+
+    ShareContext(ShareLimits limits) {
+        this.limits = limits;
+        this.groups = new Capacity("share_groups", limits.groupsMax());
+        this.tracked = new Capacity("share_tracked_messages", limits.trackedMax());
+    }
+
+    /**
+     * Returns the caller's member as sessions, leases and receipts name it. Each principal has its own namespace, so
+     * it cannot name another principal's member. Member ids have no control characters.
+     */
+    String memberKey(String memberId) {
+        return caller.principal().isEmpty() ? memberId : memberId + '\n' + caller.principal();
+    }
+
+    static String memberIdOf(String memberKey) {
+        return memberKey.split("\n", 2)[0];
+    }
+
+    StateChange<ShareRecord, ShareReply> takeChange() {
+        StateChange<ShareRecord, ShareReply> change = new StateChange<>(records, completions, effects);
+        records.clear();
+        completions.clear();
+        effects.clear();
+        return change;
+    }
+}

@@ -1,0 +1,240 @@
+package io.millrace.coordinator.share.state;
+
+import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDelivery;
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredReceipt;
+import io.millrace.coordinator.format.StoredShareGroup;
+import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.format.StoredShareMessages;
+import io.millrace.coordinator.format.StoredShareRecord;
+import io.millrace.coordinator.format.StoredShareReset;
+import io.millrace.coordinator.format.StoredTransition;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.security.RunAs;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replicated state of one share group. Only {@link #apply} changes it, during replay and for new decisions alike.
+ * Every record sets values instead of adjusting them, so a checkpoint repairs the replay of a truncated log.
+ */
+final class ShareGroupState {
+    private static final StoredDelivery FINISHED =
+            StoredDelivery.newBuilder().setStatus(Status.FINISHED).build();
+    private static final int MESSAGES_PER_RECORD = 250;
+    private static final int RECEIPTS_MAX = 1_000;
+    private static final int RECEIPT_OFFSETS_MAX = 20_000;
+
+    final String name;
+    final NavigableMap<PartitionKey, StoredCursor> cursors = new TreeMap<>();
+    final NavigableMap<Long, TrackedMessage> messages = new TreeMap<>();
+    final ArrayDeque<StoredReceipt> receipts = new ArrayDeque<>();
+    StoredShareGroup header = StoredShareGroup.getDefaultInstance();
+    ShareSettings settings = ShareSettings.DEFAULT;
+    boolean damaged;
+
+    private final ShareContext context;
+    private int receiptOffsets;
+    /** Null during replay, and after a change that requires a new index. */
+    private @Nullable MessageIndex index;
+
+    ShareGroupState(String name, ShareContext context) {
+        this.name = name;
+        this.context = context;
+    }
+
+    /** Returns the index. Building it starts all leases again, so that their holders can outlast a failover. */
+    MessageIndex index() {
+        if (index == null) {
+            index = new MessageIndex(settings);
+            for (TrackedMessage message : messages.values()) {
+                index.add(message, context.nowMillis);
+            }
+        }
+        return index;
+    }
+
+    void apply(StoredShareRecord record) {
+        switch (record.getTypeCase()) {
+            case GROUP -> {
+                if (!record.getGroup().getOverridesMap().equals(header.getOverridesMap())) {
+                    settings = ShareSettings.of(record.getGroup().getOverridesMap());
+                    index = null;
+                }
+                header = record.getGroup();
+            }
+            case CURSOR -> cursors.put(keyOf(record.getCursor()), record.getCursor());
+            case MESSAGES -> record.getMessages().getMessagesList().forEach(this::applyMessage);
+            case TRANSITION -> applyTransition(record.getTransition());
+            case RECEIPT -> applyReceipt(record.getReceipt());
+            case TOPIC_DELETED -> {
+                long id = record.getTopicDeleted();
+                cursors.values().removeIf(cursor -> cursor.getTopicId() == id || cursor.getDeadLetterTopicId() == id);
+                messages.values().removeIf(message -> message.stored.getTopicId() == id);
+                index = null;
+            }
+            case RESET -> applyReset(record.getReset());
+            case DAMAGED -> damaged = true;
+            default -> throw new IllegalStateException("unexpected record: " + record.getTypeCase());
+        }
+    }
+
+    /** Returns the principal that created the group. */
+    Owner owner() {
+        return new Owner(header.getOwner(), header.getOwnerExempt());
+    }
+
+    /** Returns the identity for background work. The group's creator may have no rights on its topics. */
+    RunAs consumer() {
+        return new RunAs(
+                new Owner(header.getConsumer(), false), header.getConsumerHost(), header.getConsumerMechanism());
+    }
+
+    static PartitionKey keyOf(StoredCursor cursor) {
+        return new PartitionKey(cursor.getTopicId(), cursor.getPartition());
+    }
+
+    private void applyMessage(StoredShareMessage stored) {
+        TrackedMessage message = new TrackedMessage(stored);
+        messages.put(message.sequence(), message);
+        if (index != null) {
+            index.add(message, context.nowMillis);
+        }
+    }
+
+    private void applyTransition(StoredTransition transition) {
+        StoredDelivery delivery = transition.getDelivery();
+        for (Long sequence : transition.getSequencesList()) {
+            TrackedMessage message =
+                    delivery.getStatus() == Status.FINISHED ? messages.remove(sequence) : messages.get(sequence);
+            if (message != null && index != null) {
+                index.transition(message, delivery, context.nowMillis);
+            } else if (message != null) {
+                message.delivery = delivery;
+            }
+        }
+    }
+
+    /** Failed messages and the write number stay, so that a write of dead letters is repeated exactly as it was. */
+    private void applyReset(StoredShareReset reset) {
+        Set<Long> removed = new HashSet<>(reset.getRemovedTopicIdsList());
+        Map<PartitionKey, StoredCursor> changed = new TreeMap<>();
+        reset.getCursorsList().forEach(cursor -> changed.put(keyOf(cursor), cursor));
+        cursors.keySet().removeIf(key -> removed.contains(key.topicId()));
+        cursors.putAll(changed);
+        if (messages.values()
+                .removeIf(message -> message.status() != Status.FAILED
+                        && message.status() != Status.WRITING
+                        && (removed.contains(message.stored.getTopicId()) || changed.containsKey(message.source())))) {
+            index = null;
+        }
+        // Delivery counts start again, so an old receipt would confirm the settlement of a new lease that has expired.
+        receipts.clear();
+        receiptOffsets = 0;
+    }
+
+    private void applyReceipt(StoredReceipt receipt) {
+        receipts.addLast(receipt);
+        receiptOffsets += receipt.getOffsetsCount();
+        while (receipts.size() > RECEIPTS_MAX || receiptOffsets > RECEIPT_OFFSETS_MAX) {
+            receiptOffsets -= receipts.removeFirst().getOffsetsCount();
+        }
+    }
+
+    List<ShareRecord> snapshot() {
+        if (damaged) {
+            return List.of(new ShareRecord(name, newRecord().setDamaged(true).build()));
+        }
+        List<StoredShareRecord.Builder> records = new ArrayList<>();
+        records.add(newRecord().setGroup(header));
+        cursors.values().forEach(cursor -> records.add(newRecord().setCursor(cursor)));
+        for (Iterator<TrackedMessage> rest = messages.values().iterator(); rest.hasNext(); ) {
+            StoredShareMessages.Builder chunk = StoredShareMessages.newBuilder();
+            while (rest.hasNext() && chunk.getMessagesCount() < MESSAGES_PER_RECORD) {
+                TrackedMessage message = rest.next();
+                chunk.addMessages(message.stored.toBuilder().setDelivery(message.delivery));
+            }
+            records.add(newRecord().setMessages(chunk));
+        }
+        return records.stream()
+                .map(record -> new ShareRecord(name, record.build()))
+                .toList();
+    }
+
+    // New decisions.
+
+    static StoredShareRecord.Builder newRecord() {
+        return StoredShareRecord.newBuilder();
+    }
+
+    /** Applies a record, and adds it to the output of the current event. */
+    void write(StoredShareRecord.Builder builder) {
+        StoredShareRecord record = builder.build();
+        apply(record);
+        context.records.add(new ShareRecord(name, record));
+    }
+
+    void write(StoredShareGroup.Builder group) {
+        write(newRecord().setGroup(group));
+    }
+
+    void write(StoredCursor.Builder cursor) {
+        write(newRecord().setCursor(cursor));
+    }
+
+    /** Gives each message its next delivery state, with one record for each distinct state. */
+    void transition(Collection<TrackedMessage> targets, Function<TrackedMessage, StoredDelivery.Builder> next) {
+        Map<StoredDelivery, StoredTransition.Builder> byDelivery = new LinkedHashMap<>();
+        for (TrackedMessage message : targets) {
+            byDelivery
+                    .computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder()
+                            .setDelivery(it))
+                    .addSequences(message.sequence());
+        }
+        byDelivery.values().forEach(transition -> write(newRecord().setTransition(transition)));
+    }
+
+    /** Removes messages for good, and counts them. */
+    void finish(Collection<TrackedMessage> targets, ShareEffect.Outcome outcome) {
+        if (targets.isEmpty()) {
+            return;
+        }
+        Map<PartitionKey, Long> counts = new TreeMap<>();
+        StoredTransition.Builder transition = StoredTransition.newBuilder().setDelivery(FINISHED);
+        for (TrackedMessage message : targets) {
+            counts.merge(message.partition(), 1L, Long::sum);
+            transition.addSequences(message.sequence());
+        }
+        write(newRecord().setTransition(transition));
+        counts.forEach((partition, count) -> countFinished(partition, outcome, count));
+    }
+
+    void countFinished(PartitionKey partition, ShareEffect.Outcome outcome, long count) {
+        StoredCursor cursor = cursors.get(partition);
+        if (cursor != null && outcome == ShareEffect.Outcome.LOST) {
+            write(cursor.toBuilder().setLost(cursor.getLost() + count));
+        } else if (cursor != null && outcome == ShareEffect.Outcome.DEAD_LETTERED) {
+            write(cursor.toBuilder().setDeadLettered(cursor.getDeadLettered() + count));
+        }
+        count(outcome, count);
+    }
+
+    void count(ShareEffect.Outcome outcome, long count) {
+        if (count > 0) {
+            context.effects.add(new ShareEffect.Count(outcome, count));
+        }
+    }
+}

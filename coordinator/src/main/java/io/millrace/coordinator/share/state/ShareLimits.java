@@ -1,0 +1,27 @@
+package io.millrace.coordinator.share.state;
+
+/**
+ * The limits of one share coordinator. A tracked message takes about 200 bytes of heap.
+ *
+ * @param membersMax per group
+ * @param partitionsMax per group
+ * @param groupTrackedMax the unfinished messages of a group at which it stops scanning
+ * @param trackedMax the same for all groups together
+ * @param groupTrackedMin the messages that a group may track even beyond {@code trackedMax}
+ * @param readAhead the deliverable messages that a group tries to keep in stock
+ * @param inFlightMax the leases and unwritten dead letters of a group at which it stops delivering
+ */
+public record ShareLimits(
+        int groupsMax,
+        int membersMax,
+        int partitionsMax,
+        int groupTrackedMax,
+        int trackedMax,
+        int groupTrackedMin,
+        int readAhead,
+        int inFlightMax) {
+    public static final ShareLimits DEFAULT = new ShareLimits(250, 1_000, 2_000, 150_000, 200_000, 200, 10_000, 20_000);
+
+    /** The individually redriven dead letters that a group remembers. */
+    public static final int SINGLE_REDRIVES_MAX = 1_000;
+}

@@ -1,0 +1,142 @@
+package io.millrace.coordinator.transaction;
+
+import io.millrace.coordinator.runtime.CoordinatorJson;
+import io.millrace.coordinator.runtime.CoordinatorStateMachine;
+import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.RecordCodec;
+import io.millrace.coordinator.transaction.state.TransactionCommand;
+import io.millrace.coordinator.transaction.state.TransactionEffect;
+import io.millrace.coordinator.transaction.state.TransactionOutcome;
+import io.millrace.coordinator.transaction.state.TransactionRecord;
+import io.millrace.coordinator.transaction.state.TransactionReply;
+import io.millrace.coordinator.transaction.state.TransactionStateMachine;
+import io.millrace.coordinator.transaction.state.TransactionTable;
+import io.millrace.node.error.ApiError;
+import io.millrace.partition.net.ClientText;
+import io.millrace.protocol.TopicName;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The definition of the transaction coordinator for the coordinator runtime. Thread-safe. */
+public final class TransactionCoordinator
+        implements CoordinatorType<TransactionCommand, TransactionRecord, TransactionReply> {
+    private static final Logger LOG = LoggerFactory.getLogger(TransactionCoordinator.class);
+    private static final int LOGGED_IDS_MAX = 100;
+    private static final TransactionRecordCodec RECORDS = new TransactionRecordCodec();
+
+    private final TransactionStateMachine.Limits limits;
+    private final int brokerId;
+    private final LongSupplier wallMillis;
+    private final Consumer<TransactionOutcome> onDecided;
+    private final CompletableFuture<MarkerWriter> markers = new CompletableFuture<>();
+    private final Set<TransactionStateMachine> loaded = ConcurrentHashMap.newKeySet();
+
+    /** @param onDecided receives the outcome of each transaction once it is durable */
+    public TransactionCoordinator(
+            TransactionStateMachine.Limits limits,
+            int brokerId,
+            LongSupplier wallMillis,
+            Consumer<TransactionOutcome> onDecided) {
+        this.limits = limits;
+        this.brokerId = brokerId;
+        this.wallMillis = wallMillis;
+        this.onDecided = onDecided;
+    }
+
+    /** Supplies the marker writer, which needs the request routers and so is created later. Markers wait for it. */
+    public void connect(MarkerWriter writer) {
+        markers.complete(writer);
+    }
+
+    /** Returns the number of transactions that are open or being completed on this broker. */
+    public long inProgress() {
+        return loaded.stream().mapToLong(machine -> machine.load().inProgress()).sum();
+    }
+
+    /** Returns the age of the oldest transaction in progress, or 0, at a time on the coordinators' monotonic clock. */
+    public long oldestAgeMillis(long nowMillis) {
+        return loaded.stream()
+                .map(TransactionStateMachine::load)
+                .filter(load -> load.inProgress() > 0)
+                .mapToLong(load -> nowMillis - load.oldestStartMillis())
+                .reduce(0, Math::max);
+    }
+
+    @Override
+    public String topic() {
+        return TopicName.TRANSACTIONS;
+    }
+
+    @Override
+    public RecordCodec<TransactionRecord> records() {
+        return RECORDS;
+    }
+
+    @Override
+    public CoordinatorJson<TransactionCommand, TransactionReply> messages() {
+        return TransactionCoordinatorClient.MESSAGES;
+    }
+
+    @Override
+    public TransactionReply rejected(ApiError error) {
+        return new TransactionReply.Rejected(error);
+    }
+
+    @Override
+    public Loader<TransactionCommand, TransactionRecord, TransactionReply> newLoader() {
+        TransactionTable table = new TransactionTable();
+        return new Loader<>() {
+            @Override
+            public void replay(TransactionRecord record) {
+                table.apply(record);
+            }
+
+            @Override
+            public TransactionStateMachine finish(long nowMillis) {
+                logDamagedIds(table);
+                TransactionStateMachine machine =
+                        new TransactionStateMachine(table, limits, brokerId, nowMillis, wallMillis.getAsLong());
+                loaded.add(machine);
+                return machine;
+            }
+        };
+    }
+
+    /** The runtime logs a malformed record only until a checkpoint replaces it, but the id stays damaged. */
+    private static void logDamagedIds(TransactionTable table) {
+        table.all().entrySet().stream()
+                .filter(entry -> entry.getValue().damaged())
+                .limit(LOGGED_IDS_MAX)
+                .forEach(entry -> LOG.error(
+                        "The stored state of transactional id '{}' is damaged. Its requests fail, and no broker ends"
+                                + " orphaned transactions, until you reset it with `millrace transaction abort`",
+                        ClientText.escape(entry.getKey())));
+    }
+
+    @Override
+    public void onUnloaded(CoordinatorStateMachine<TransactionCommand, TransactionRecord, TransactionReply> machine) {
+        loaded.remove((TransactionStateMachine) machine);
+    }
+
+    @Override
+    public CompletionStage<Optional<TransactionCommand>> perform(Effect effect) {
+        CompletionStage<?> done;
+        if (effect instanceof TransactionEffect.PartitionMarker it) {
+            done = markers.thenCompose(writer -> writer.write(it.partition(), it.marker()));
+        } else if (effect instanceof TransactionEffect.GroupMarker it) {
+            done = markers.thenCompose(writer -> writer.write(it.group(), it.marker()));
+        } else {
+            onDecided.accept(((TransactionEffect.CountOutcome) effect).outcome());
+            done = CompletableFuture.completedFuture(null);
+        }
+        return done.thenApply(ignored -> ((TransactionEffect) effect).result());
+    }
+}

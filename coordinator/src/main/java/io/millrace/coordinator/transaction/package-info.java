@@ -1,0 +1,10 @@
+/**
+ * The transaction coordinator on the coordinator runtime: its client, its log format, and the writing of markers.
+ *
+ * <p>The hash of a transactional id selects a partition of the internal topic {@code __transactions}, and the leader of
+ * that partition coordinates the id.
+ */
+@NullMarked
+package io.millrace.coordinator.transaction;
+
+import org.jspecify.annotations.NullMarked;

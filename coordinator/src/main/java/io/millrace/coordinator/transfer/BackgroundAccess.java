@@ -1,0 +1,33 @@
+package io.millrace.coordinator.transfer;
+
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.node.security.AclDecision;
+import io.millrace.node.security.Authorizer;
+import io.millrace.node.security.RunAs;
+import io.millrace.node.security.quota.Quotas;
+import io.millrace.protocol.security.Operation;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.Resource;
+import java.net.InetSocketAddress;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/** The rights and quotas of the principals for which coordinators read and write records. Thread-safe. */
+public record BackgroundAccess(Authorizer authorizer, Supplier<ClusterMetadata> metadata, Quotas quotas) {
+    /** Returns why the identity may not perform an operation on a topic now, or empty if it may. */
+    public Optional<String> denial(RunAs runAs, Operation operation, String topic) {
+        Principal principal = runAs.principal();
+        if (runAs.equals(RunAs.NONE) || authorizer.isSuperUser(principal)) {
+            return Optional.empty();
+        } else if (runAs.mechanism().equals("password")
+                && metadata.get().security().user(principal.name()).isEmpty()) {
+            return Optional.of(principal + " does not exist"); // its ACL rules may remain
+        }
+        AclDecision decision = authorizer.decide(
+                principal, InetSocketAddress.createUnresolved(runAs.host(), 0), operation, Resource.topic(topic));
+        String denied = decision.deniedSource().map(Resource::name).orElse(topic);
+        return decision.allowed()
+                ? Optional.empty()
+                : Optional.of(principal + " lacks " + operation + " on topic " + denied + " from host " + runAs.host());
+    }
+}

@@ -1,0 +1,38 @@
+package io.millrace.coordinator.transfer.model;
+
+import io.millrace.protocol.record.BatchStamp;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.List;
+
+/**
+ * The result of an internal read.
+ *
+ * @param records in offset order; they do not keep their batches in memory
+ * @param stamps for each record, the stamp of its batch
+ * @param nextOffset where to continue. A requested offset below it that has no record here is deleted, aborted or a
+ *     transaction marker.
+ * @param endOffset the last stable offset
+ * @param topicDeleted if true, there are no records and the offsets have no meaning
+ */
+public record ReadResult(
+        List<StoredRecord> records,
+        List<BatchStamp> stamps,
+        long nextOffset,
+        long logStartOffset,
+        long endOffset,
+        boolean topicDeleted) {
+    public ReadResult {
+        records = List.copyOf(records);
+    }
+
+    /** Returns the uncompressed size of the records below an offset. */
+    public long sizeBytesBelow(long offset) {
+        return records.stream()
+                .filter(record -> record.offset() < offset)
+                .mapToLong(it ->
+                        RecordBatchBuilder.sizeOfBatchOf(it.key(), it.value(), it.headers()) - RecordBatch.HEADER_SIZE)
+                .sum();
+    }
+}

@@ -1,0 +1,140 @@
+package io.millrace.coordinator.filter;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.coordinator.filter.RecordFilter.Result;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+@Timeout(60)
+class RecordFilterTest {
+    private static final String ORDER =
+            """
+            {"amount": 100.5, "id": 9007199254740993, "note": null, "items": [{"sku": "a", "count": 2}]}""";
+    private static final String LARGE = "{\"text\": \"%s\", \"time\": \"%s\", \"list\": [%s0]}"
+            .formatted("a".repeat(500_000), "0s".repeat(100_000), "0,".repeat(1_000));
+
+    private static Result test(String expression, String value) {
+        List<Header> headers = List.of(
+                new Header("region", Bytes.utf8("us")),
+                new Header("region", Bytes.utf8("eu")),
+                new Header("trace-id", null));
+        return RecordFilter.compile(expression)
+                .test(new StoredRecord(0, 86_400_000, Bytes.utf8("order-7"), Bytes.utf8(value), headers));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = ';',
+            textBlock =
+                    """
+            MATCH;    headers.region == "eu" && json.amount > 100
+            NO_MATCH; headers.region in ["us", "ca"]
+            MATCH;    headers["trace-id"] == null && json.note == null && key != null
+            MATCH;    key.matches("(?i)^ORDER-[0-9]+$") && key.contains("-") && !matches(key, "x")
+            MATCH;    timestamp == timestamp("1970-01-01T00:00:00Z") + duration("24h")
+            MATCH;    json.items.exists(item, item.sku == "a" && item.count == 2.0)
+            MATCH;    double(json.amount) * 2.0 == 201.0 && double(json.items[0].count) == 2.0
+            NO_MATCH; json.id == 9007199254740992
+            NO_MATCH; has(json.absent) && json.absent > 1
+            MATCH;    json.absent > 1 || json.amount > 1
+            FAILED;   json.absent > 1
+            FAILED;   headers.absent != "eu"
+            FAILED;   json.items > 1
+            FAILED;   json.amount
+            """)
+    void evaluatesKeyHeadersTimestampAndJson(Result expected, String expression) {
+        assertThat(test(expression, ORDER)).isEqualTo(expected);
+    }
+
+    @Test
+    void valueThatIsNotJsonFailsOnlyExpressionsThatNeedIt() {
+        String deep = "[".repeat(65) + "]".repeat(65);
+        for (String value : List.of("", "text", "{\"a\":", "[1", "1 2", deep, "[" + "0,".repeat(100_000) + "0]")) {
+            assertThat(test("json != 5", value)).isEqualTo(Result.FAILED);
+            assertThat(test("!has(json.a)", value)).isEqualTo(Result.FAILED);
+            assertThat(test("json.a == 1 || key != ''", value)).isEqualTo(Result.MATCH);
+        }
+    }
+
+    @Test
+    void tombstoneWithoutKeyHasNullVariables() {
+        StoredRecord record = new StoredRecord(0, -1, null, null, List.of());
+        assertThat(RecordFilter.compile("key == null && json == null").test(record))
+                .isEqualTo(Result.MATCH);
+    }
+
+    @Test
+    void compileErrorHasItsPosition() {
+        assertInvalid("key == ", "line 1, column 8");
+        assertInvalid("true &&\n  regoin == 1", "line 2, column 3: undeclared reference to 'regoin'");
+        assertInvalid("key.matches('(')", "line 1, column 13");
+        assertInvalid("1 + 1", "expected type 'bool'");
+    }
+
+    @Test
+    void expressionsThatAreExpensiveToCompileAreRejected() {
+        assertInvalid(" ".repeat(2_049), "the limit is 2048");
+        assertInvalid("(".repeat(1_000) + "true" + ")".repeat(1_000), "recursion");
+        assertInvalid("1" + "+1".repeat(1_000) + ">0", "32");
+        assertInvalid("json" + ".a".repeat(1_000), "32");
+        assertInvalid("[1]" + ".map(x, {x: x})".repeat(25) + " == []", "map and message literals");
+        assertInvalid("[1]" + ".map(x, [[[x]]])".repeat(10) + " == []", "more than 32 list literals");
+        assertInvalid("[1]" + ".map(x, type(type(type(x))))".repeat(10) + " == []", "more than 32 list literals");
+        assertInvalid("key.matches(json.pattern)", "string literal");
+        assertInvalid("key.matches('((a{999}){999}){999}')", "repetition counts");
+        assertInvalid("key.matches('(abcdefghijklm){100}')", "instructions");
+        assertInvalid("key.matches('(?i)\\u1c80')", "case-insensitive");
+        assertInvalid("key.matches(r'(?si:[a-\\x{1fff}])')", "case-insensitive");
+    }
+
+    @Test
+    void cacheKeepsOnlySixteenExpressionsOfTheMaximumLength() {
+        RecordFilter first = RecordFilter.compile("key == 'first'");
+        assertThat(RecordFilter.compile("key == 'first'")).isSameAs(first);
+        for (int i = 0; i < 16; i++) {
+            RecordFilter.compile("%2048s".formatted("json == " + i));
+        }
+        assertThat(RecordFilter.compile("key == 'first'")).isNotSameAs(first);
+    }
+
+    @Test
+    void negativeZeroEqualsZero() {
+        assertThat(test("json == 0 && json >= 0", "-0.0")).isEqualTo(Result.MATCH);
+    }
+
+    /** Without the limit, each expression would be true because of its last operand. */
+    @Test
+    void costLimitStopsHostileExpressionsAndCannotBeCaught() {
+        for (String hostile : List.of(
+                "json.list.all(a, json.list.all(b, json.list.all(c, true)))",
+                "json.list.all(a, json.list.all(b, json.list.all(c, json.absent)))",
+                "[key]" + ".map(x, x + x + x + x)".repeat(20) + " == []",
+                "[b'a']" + ".map(x, x + x + x + x)".repeat(20) + " == []",
+                "[1]" + ".map(x, [x, x, x, x])".repeat(15) + ".all(x, x == x)",
+                "json.list.all(a, json == json)",
+                "json.text.contains(json.time)",
+                "json.text.matches('(a*b?){90}c')",
+                "duration(json.time) > duration('1s')")) {
+            assertThat(test(hostile + " || true", LARGE)).as(hostile).isEqualTo(Result.FAILED);
+        }
+        assertThat(test("json.list.all(a, a == 0) && json.text.contains('aaa')", LARGE))
+                .isEqualTo(Result.MATCH);
+    }
+
+    private static void assertInvalid(String expression, String problem) {
+        assertThatThrownBy(() -> RecordFilter.compile(expression))
+                .isInstanceOfSatisfying(
+                        ApiException.class, e -> assertThat(((ApiError.InvalidRequest) e.error()).problem())
+                                .contains(problem));
+    }
+}

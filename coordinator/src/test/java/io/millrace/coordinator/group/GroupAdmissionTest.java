@@ -1,0 +1,237 @@
+package io.millrace.coordinator.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.group.assign.AssignorRegistry;
+import io.millrace.coordinator.group.state.ConsumerTimeouts;
+import io.millrace.coordinator.group.state.CoordinatorRecord;
+import io.millrace.coordinator.group.state.GroupCommand;
+import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupStateMachine;
+import io.millrace.coordinator.group.state.GroupTable;
+import io.millrace.coordinator.group.state.MemberSettings;
+import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.CapacityUsage;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.security.Authorizer;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+
+/** Tests fair shares and the binding of members. The coordinator replays its encoded log for each command. */
+class GroupAdmissionTest {
+    private static final Owner EVE = new Owner("User:eve", false);
+    private static final Owner BOB = new Owner("User:bob", false);
+    private static final GroupRecordCodec CODEC = new GroupRecordCodec();
+
+    private GroupStateMachine.Limits limits = new GroupStateMachine.Limits(8, 100, 1_000_000, 0, 0, 20_000);
+
+    private final List<CoordinatorRecord> log = new ArrayList<>();
+
+    @Test
+    void distinctPatternsOfEachGroupShareACapacity() throws IOException {
+        limits = new GroupStateMachine.Limits(8, 100, 1_000_000, 0, 0, 1_000_000);
+        String costly = ".?".repeat(120);
+        for (int i = 0; i < 8; i++) {
+            accept(EVE, subscribe("a", "m" + i, costly + i));
+        }
+
+        reject(ApiError.FairShareExceeded.class, subscribe("a", "n", costly), subscribe("b", "n", costly + 0));
+        reject(ApiError.InvalidRequest.class, subscribe("a", "n", "({2}"));
+        accept(EVE, subscribe("a", "same", costly + 0));
+        accept(EVE, new GroupCommand.Leave("a", "m1", false), subscribe("a", "n", costly));
+        accept(BOB, subscribe("b", "m", costly));
+    }
+
+    @Test
+    void groupsOfAllProtocolsShareOneFairShare() throws IOException {
+        accept(
+                EVE,
+                heartbeat("a", "m", "", 0),
+                consumerHeartbeat("b", "m", "", 0),
+                join("c", "m", ""),
+                commit("d", "", 0, ""));
+        reject(
+                ApiError.FairShareExceeded.class,
+                heartbeat("e", "m", "", 0),
+                consumerHeartbeat("e", "m", "", 0),
+                join("e", "m", ""),
+                commit("e", "", 0, ""),
+                inTransaction(commit("e", "", -1, ""), true));
+        accept(EVE, new GroupCommand.Delete("d"), commit("e", "", 0, ""));
+        accept(BOB, commit("f", "", 0, ""));
+    }
+
+    @Test
+    void membersAndOffsetsAreLimitedInBytesButExistingOnesKeepWorking() throws IOException {
+        String metadata = "x".repeat(1_500);
+        accept(Owner.NONE, commit("b", "", 0, ""));
+        accept(
+                EVE,
+                heartbeat("a", "m", "", 0),
+                commit("b", "", 0, metadata),
+                inTransaction(commit("c", "", -1, metadata), false));
+        reject(ApiError.FairShareExceeded.class, heartbeat("a", "n", "", 0), commit("c", "", 0, metadata));
+        accept(BOB, heartbeat("a", "n", "", 0));
+        accept(EVE, heartbeat("a", "m", "", 1), commit("b", "", 0, metadata));
+        accept(EVE, new GroupCommand.EndTransaction("c", 1, 1, false), heartbeat("a", "o", "", 0));
+    }
+
+    @Test
+    void memberWithServerSideAssignmentBelongsToItsPrincipal() throws IOException {
+        accept(BOB, heartbeat("a", "m", "i", 0), consumerHeartbeat("b", "m", "i", 0));
+        reject(
+                ApiError.UnknownMember.class,
+                heartbeat("a", "m", "i", 1),
+                consumerHeartbeat("b", "m", "", 0),
+                consumerHeartbeat("b", "m", "", 1));
+        for (String group : List.of("a", "b")) {
+            rejectCommits(group);
+            reject(ApiError.UnknownMember.class, new GroupCommand.Leave(group, "m", false));
+            accept(BOB, new GroupCommand.Leave(group, "m", true));
+        }
+        reject(ApiError.InstanceIdInUse.class, heartbeat("a", "n", "i", 0), consumerHeartbeat("b", "n", "i", 0));
+        accept(BOB, heartbeat("a", "n", "i", 0), consumerHeartbeat("b", "m", "i", 0));
+        rejectCommits("b");
+    }
+
+    @Test
+    void classicMemberBelongsToItsPrincipalButAnOperatorCanRemoveIt() throws IOException {
+        var member = new ClassicCommand.Identity("m", "");
+        var sync = new GroupCommand.Classic("g", new ClassicCommand.Sync(member, 1, "", "", Map.of()));
+        var heartbeat = new GroupCommand.Classic("g", new ClassicCommand.Heartbeat(member, 1));
+        var leave =
+                new GroupCommand.Classic("g", new ClassicCommand.Leave(List.of(new ClassicCommand.Identity("", "i"))));
+        accept(BOB, join("g", "m", "i"));
+        reject(ApiError.NotAuthorized.class, join("g", "m", ""), join("g", "n", "i"), sync, heartbeat, leave);
+        rejectCommits("g");
+        accept(BOB, sync, heartbeat, inTransaction(commit("g", "", -1, ""), false));
+        accept(EVE, inTransaction(commit("g", "m", 1, ""), true));
+        accept(Owner.NONE, leave);
+        accept(EVE, join("g", "n", "i"));
+    }
+
+    @Test
+    void emptyGroupIdAndTimeoutsSurviveACheckpoint() throws IOException {
+        accept(
+                BOB,
+                commit("", "", -1, ""),
+                new GroupCommand.Configure("a", Optional.of(9L), Optional.of(3L), new ConsumerTimeouts(2, 1), false));
+        GroupStateMachine machine = load(log);
+        List<CoordinatorRecord> checkpoint = new ArrayList<>();
+        for (var key = machine.keyAfter(""); key.isPresent(); key = machine.keyAfter(key.get())) {
+            checkpoint.addAll(machine.snapshot(key.get()));
+        }
+
+        assertThat(checkpoint).containsExactlyInAnyOrderElementsOf(log).noneMatch(it -> CODEC.key(it)
+                .isEmpty());
+        assertThat(send(BOB, consumerHeartbeat("a", "m", "", 0)))
+                .extracting("current.sessionTimeoutMillis")
+                .isEqualTo(9L);
+    }
+
+    @Test
+    void anotherPrincipalCannotRemoveAConsumerWithLeaveGroup() throws IOException {
+        accept(BOB, consumerHeartbeat("a", "m", "i", 0));
+        accept(
+                EVE,
+                new GroupCommand.Classic("a", new ClassicCommand.Leave(List.of(new ClassicCommand.Identity("", "i")))));
+        accept(BOB, consumerHeartbeat("a", "m", "i", 1));
+    }
+
+    private void rejectCommits(String group) throws IOException {
+        GroupCommand.Commit commit = commit(group, "m", 1, "");
+        reject(
+                ApiError.UnknownMember.class,
+                commit,
+                new GroupCommand.KafkaCommit(commit, ""),
+                inTransaction(commit, false),
+                inTransaction(commit(group, "", -1, ""), false));
+    }
+
+    private void accept(Owner caller, GroupCommand... commands) throws IOException {
+        for (GroupCommand command : commands) {
+            assertThat(send(caller, command)).as("%s", command).isNotInstanceOf(GroupReply.Rejected.class);
+        }
+    }
+
+    private void reject(Class<? extends ApiError> error, GroupCommand... commands) throws IOException {
+        for (GroupCommand command : commands) {
+            assertThat(send(EVE, command)).as("%s", command).extracting("error").isInstanceOf(error);
+        }
+    }
+
+    private GroupReply send(Owner caller, GroupCommand command) throws IOException {
+        GroupStateMachine machine = load(log);
+        var call = GroupCoordinator.MESSAGES.decodeCall(GroupCoordinator.MESSAGES.encodeCall(command, caller, ""));
+        var decision = machine.handle(call.command(), call.caller(), 0);
+        log.addAll(decision.records());
+        assertThat(usage(machine))
+                .isEqualTo(usage(load(log)))
+                .isEqualTo(usage(load(machine.table().records())));
+        return decision.reply();
+    }
+
+    private static List<CapacityUsage> usage(GroupStateMachine machine) {
+        return machine.capacities().stream().map(Capacity::usage).toList();
+    }
+
+    private GroupStateMachine load(List<CoordinatorRecord> records) throws IOException {
+        GroupTable table = new GroupTable();
+        for (CoordinatorRecord record : records) {
+            table.apply(CODEC.decode(CODEC.key(record), CODEC.encode(record)).orElseThrow());
+        }
+        return new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0);
+    }
+
+    private static GroupCommand heartbeat(String group, String member, String instance, long epoch) {
+        var settings = new MemberSettings(new TreeSet<>(), "", instance, "", "", 1_000, 1_000, Optional.empty());
+        return new GroupCommand.Heartbeat(group, member, epoch, Optional.of(settings), Set.of());
+    }
+
+    private static GroupCommand consumerHeartbeat(String group, String member, String instance, long epoch) {
+        var changes = new GroupCommand.SettingsChanges(
+                instance, Optional.empty(), Optional.of(1_000L), Optional.empty(), Optional.empty(), Optional.empty());
+        return new GroupCommand.ConsumerHeartbeat(
+                group, member, epoch, "", new MemberSettings.Subscriber("", ""), 1_000, changes, Optional.empty());
+    }
+
+    private static GroupCommand join(String group, String id, String instance) {
+        var member = new ClassicMember(
+                id,
+                instance,
+                "",
+                "",
+                1_000,
+                1_000,
+                List.of(new ClassicMember.Protocol("range", Bytes.EMPTY)),
+                Owner.NONE);
+        return new GroupCommand.Classic(
+                group, new ClassicCommand.Join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
+    }
+
+    private static GroupCommand.Commit commit(String group, String member, long epoch, String metadata) {
+        var offset = new GroupCommand.PartitionOffset(new PartitionKey(7, 0), "t", new OffsetAndMetadata(1, metadata));
+        return new GroupCommand.Commit(group, member, epoch, List.of(offset), false);
+    }
+
+    private static GroupCommand inTransaction(GroupCommand.Commit commit, boolean forAnyMember) {
+        return new GroupCommand.TransactionalCommit(commit, Optional.of(""), 1, 1, forAnyMember);
+    }
+
+    private static GroupCommand subscribe(String group, String member, String pattern) {
+        var settings = new MemberSettings(new TreeSet<>(), pattern, "", "", "", 1_000, 1_000, Optional.empty());
+        return new GroupCommand.Heartbeat(group, member, 0, Optional.of(settings), Set.of());
+    }
+}

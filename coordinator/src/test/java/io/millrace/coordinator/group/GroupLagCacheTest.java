@@ -1,0 +1,107 @@
+package io.millrace.coordinator.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.coordinator.group.GroupCoordinatorClient.ConsumedPartition;
+import io.millrace.coordinator.group.GroupCoordinatorClient.OffsetRange;
+import io.millrace.coordinator.group.GroupLagCache.GroupTopic;
+import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.node.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.junit.jupiter.api.Test;
+
+class GroupLagCacheTest {
+    private final List<CompletableFuture<List<String>>> refreshes = new ArrayList<>();
+    private final Map<String, CompletableFuture<List<ConsumedPartition>>> described = new HashMap<>();
+    private long nowMillis;
+    private final GroupLagCache lags = new GroupLagCache(
+            () -> new GroupLagCache.Source() {
+                @Override
+                public CompletionStage<List<String>> groups() {
+                    refreshes.add(new CompletableFuture<>());
+                    return refreshes.get(refreshes.size() - 1);
+                }
+
+                @Override
+                public CompletionStage<List<ConsumedPartition>> partitions(String group) {
+                    return described.computeIfAbsent(group, name -> new CompletableFuture<>());
+                }
+            },
+            () -> nowMillis);
+
+    private static ConsumedPartition partition(String topic, int number, long committed, long end) {
+        return of(topic, number, Optional.of(committed), Optional.of(new OffsetRange(0, end)));
+    }
+
+    private static ConsumedPartition of(
+            String topic, int number, Optional<Long> committed, Optional<OffsetRange> range) {
+        return new ConsumedPartition(
+                new PartitionKey(7, number),
+                topic,
+                Optional.empty(),
+                committed.map(offset -> new OffsetAndMetadata(offset, "")),
+                range);
+    }
+
+    private void describe(String group, ConsumedPartition... partitions) {
+        described.computeIfAbsent(group, name -> new CompletableFuture<>()).complete(List.of(partitions));
+    }
+
+    @Test
+    void returnsCachedResultAndRefreshesWhenStale() {
+        assertThat(refreshes).as("no refresh before the first call").isEmpty();
+        assertThat(lags.latest()).isEmpty();
+        refreshes.get(0).complete(List.of("readers"));
+        nowMillis = 60_000;
+        assertThat(lags.latest()).isEmpty();
+        assertThat(refreshes).as("one refresh at a time").hasSize(1);
+        describe("readers", partition("orders", 0, 3, 10));
+        assertThat(lags.latest()).containsExactly(Map.entry(new GroupTopic("readers", "orders"), 7L));
+        assertThat(refreshes).hasSize(1);
+
+        nowMillis += 5_000;
+        assertThat(lags.latest()).as("still").hasSize(1);
+        assertThat(refreshes).hasSize(2);
+        refreshes.get(1).complete(List.of());
+        assertThat(lags.latest()).isEmpty();
+    }
+
+    @Test
+    void sumsPartitionsAndOmitsTopicWithUnknownEndOffset() {
+        lags.latest();
+        refreshes.get(0).complete(List.of("a", "gone", "b"));
+        describe(
+                "a",
+                partition("orders", 0, 3, 10),
+                partition("orders", 1, 10, 10),
+                of("orders", 2, Optional.empty(), Optional.of(new OffsetRange(0, 99))),
+                partition("logs", 0, 1, 3));
+        described
+                .computeIfAbsent("gone", name -> new CompletableFuture<>())
+                .completeExceptionally(new IllegalStateException("deleted"));
+        describe("b", of("orders", 0, Optional.of(3L), Optional.empty()), partition("orders", 1, 0, 5));
+        assertThat(lags.latest())
+                .containsExactly(
+                        Map.entry(new GroupTopic("a", "logs"), 2L), Map.entry(new GroupTopic("a", "orders"), 7L));
+    }
+
+    @Test
+    void failedRefreshKeepsOldResultAndIsRetried() {
+        lags.latest();
+        refreshes.get(0).complete(List.of("a"));
+        describe("a", partition("orders", 0, 3, 10));
+        nowMillis = 5_000;
+        lags.latest();
+        refreshes.get(1).completeExceptionally(new IllegalStateException("no leader"));
+        assertThat(lags.latest()).hasSize(1);
+        nowMillis = 10_000;
+        lags.latest();
+        assertThat(refreshes).hasSize(3);
+    }
+}

@@ -1,0 +1,124 @@
+package io.millrace.coordinator.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.coordinator.classic.ClassicGroupMetadata;
+import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.group.state.CoordinatorRecord;
+import io.millrace.coordinator.group.state.Member;
+import io.millrace.coordinator.group.state.MemberSettings;
+import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.Bytes;
+import java.io.IOException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Pins the format of {@code __groups}. Later versions must decode these bytes to the same records. */
+class GroupRecordCodecTest {
+    private static final PartitionKey PARTITION = new PartitionKey(7, 1);
+
+    private final GroupRecordCodec codec = new GroupRecordCodec();
+
+    private static Bytes bytes(String hex) {
+        return Bytes.wrap(HexFormat.of().parseHex(hex.replace(" ", "")));
+    }
+
+    private void assertFormat(CoordinatorRecord record, String hex) throws IOException {
+        assertThat(codec.decode("g", bytes(hex))).contains(record);
+        assertThat(codec.encode(record)).isEqualTo(bytes(hex));
+    }
+
+    @Test
+    void recordsHaveStableBytes() throws IOException {
+        assertFormat(new CoordinatorRecord.GroupRecord("g", 3, 4), "0a04 0803 1004");
+        assertFormat(new CoordinatorRecord.GroupTombstone("g"), "1200");
+        assertFormat(new CoordinatorRecord.MemberTombstone("g", "m"), "2201 6d");
+        assertFormat(
+                new CoordinatorRecord.OffsetRecord("g", PARTITION, new OffsetAndMetadata(5, "x")),
+                "2a0b 0a0408071001 1005 1a0178");
+        assertFormat(new CoordinatorRecord.OffsetTombstone("g", PARTITION), "3204 08071001");
+        assertFormat(new CoordinatorRecord.GroupDamaged("g"), "3a00");
+    }
+
+    @Test
+    void recordsOfTransactionsHaveStableBytes() throws IOException {
+        assertFormat(
+                new CoordinatorRecord.PendingOffset("g", 9, 3, PARTITION, new OffsetAndMetadata(5, "x"), 2),
+                "4a13 0809 1003 1a0b 0a0408071001 1005 1a0178 2002");
+        assertFormat(new CoordinatorRecord.PendingOffsetTombstone("g", 9, PARTITION), "520a 0809 1a06 0a0408071001");
+        assertFormat(new CoordinatorRecord.MarkerRecord("g", 9, 3), "5a04 0809 1003");
+        assertFormat(new CoordinatorRecord.MarkerTombstone("g", 0), "6000");
+        assertFormat(new CoordinatorRecord.Barrier("g"), "6a00");
+    }
+
+    @Test
+    void memberHasStableBytes() throws IOException {
+        var subscriber = Optional.of(new MemberSettings.Subscriber("u", "h"));
+        Member member = new Member(
+                new MemberSettings(new TreeSet<>(Set.of("t")), "p", "i", "r", "a", 10, 11, subscriber),
+                9,
+                new TreeSet<>(Set.of(PARTITION)),
+                List.of(new Member.HeldPartition(PARTITION, 2)),
+                List.of(new Member.HeldPartition(new PartitionKey(7, 2), 3)),
+                true,
+                Optional.of(new Member.KafkaConsumer("c", "h", 8)));
+
+        assertFormat(
+                new CoordinatorRecord.MemberRecord("g", "m", member),
+                "1a46 0a016d 1009 1a0408071001 22080a04080710011002 2a080a04080710021003 3001 3a0174 420170 4a0169"
+                        + " 520172 5a0161 600a 680b 72060a0175120168 7a080a01631201681808");
+    }
+
+    /** Pitfall 10. The next coordinator has only what the log has. */
+    @Test
+    void offsetKeepsItsMetadataAndLeaderEpoch() throws IOException {
+        assertFormat(
+                new CoordinatorRecord.OffsetRecord("g", PARTITION, new OffsetAndMetadata(5, "x", 0)),
+                "2a0d 0a0408071001 1005 1a0178 2000");
+    }
+
+    @Test
+    void classicGroupSurvivesEncodingInEveryPhase() throws IOException {
+        List<ClassicMember.Protocol> protocols = List.of(
+                new ClassicMember.Protocol("sticky", Bytes.utf8("s")),
+                new ClassicMember.Protocol("range", Bytes.EMPTY));
+        List<ClassicMember> members = List.of(
+                new ClassicMember("b", "i", "c", "h", 10, 11, protocols, Owner.NONE),
+                new ClassicMember("a", "", "", "", 12, 13, protocols, Owner.NONE));
+        for (ClassicGroupMetadata.Phase phase : ClassicGroupMetadata.Phase.values()) {
+            var record = new CoordinatorRecord.ClassicRecord(
+                    "g",
+                    new ClassicGroupMetadata(
+                            4, phase, "consumer", "range", "a", members, Map.of("b", Bytes.utf8("p"))));
+
+            assertThat(codec.decode("g", codec.encode(record))).contains(record);
+        }
+    }
+
+    @Test
+    void unknownFieldsAreIgnoredAndAbsentOnesHaveDefaults() throws IOException {
+        assertThat(codec.decode("g", bytes("0a05 0803 f80701 f80701")))
+                .contains(new CoordinatorRecord.GroupRecord("g", 3, 0));
+    }
+
+    @Test
+    void typeOfALaterVersionIsSkipped() throws IOException {
+        assertThat(codec.decode("g", bytes("fa0702 0801"))).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "0a04 08", "0801", "ffffffff", "2201 ff"})
+    void malformedValueIsNotMistakenForALaterType(String hex) {
+        assertThatThrownBy(() -> codec.decode("g", bytes(hex))).isInstanceOf(IOException.class);
+    }
+}

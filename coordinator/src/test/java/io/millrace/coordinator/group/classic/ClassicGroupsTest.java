@@ -1,0 +1,185 @@
+package io.millrace.coordinator.group.classic;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicCommand.IdSource;
+import io.millrace.coordinator.classic.ClassicCommand.Identity;
+import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.classic.ClassicGroupMetadata;
+import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
+import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.Bytes;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class ClassicGroupsTest implements ClassicOutput {
+    private static final int DELAY_MILLIS = 100;
+    private static final int SESSION_MILLIS = 10_000;
+    private static final int REBALANCE_MILLIS = 3_000;
+
+    private final ClassicGroups groups = new ClassicGroups(3, DELAY_MILLIS);
+    private final Map<Long, ClassicReply> replies = new HashMap<>();
+    private ClassicGroupMetadata stored = ClassicGroupMetadata.empty(0);
+    private String group = "g";
+    private long nowMillis;
+    private long lastRequest;
+
+    @Override
+    public void store(String name, ClassicGroupMetadata metadata) {
+        stored = metadata;
+    }
+
+    @Override
+    public void respond(long requestId, ClassicReply reply) {
+        assertThat(replies.put(requestId, reply)).isNull();
+    }
+
+    @Test
+    void eachNewMemberRestartsTheInitialDelayAndTheMajorityChoosesTheProtocol() {
+        long first = join("a", "", "range", "sticky", "only-a");
+        advance(DELAY_MILLIS - 1);
+        join("b", "", "sticky", "range");
+        join("c", "", "only-c", "sticky", "range");
+        advance(DELAY_MILLIS - 1);
+        assertThat(replies).isEmpty();
+        advance(1);
+
+        assertThat(replies).hasSize(3);
+        assertThat(stored.protocol()).isEqualTo("sticky");
+        assertThat(replies.get(first))
+                .isInstanceOfSatisfying(ClassicReply.Joined.class, joined -> assertThat(joined.members())
+                        .hasSize(3));
+        assertError(join("d", "", "other"), ClassicError.INCONSISTENT_GROUP_PROTOCOL);
+        assertError(join("d", "", "range"), ClassicError.GROUP_MAX_SIZE_REACHED);
+    }
+
+    @Test
+    void theRebalanceTimeoutRemovesOnlyDynamicMembers() {
+        join("dynamic", "", "p");
+        join("static", "instance", "p");
+        advance(DELAY_MILLIS);
+        join("new", "", "p");
+        advance(REBALANCE_MILLIS);
+
+        assertThat(stored.members()).extracting(ClassicMember::id).containsExactly("static", "new");
+        assertThat(stored.leader()).isEqualTo("new");
+    }
+
+    @Test
+    void aLeaderThatSendsNoAssignmentIsRemoved() {
+        join("leader", "", "p");
+        join("follower", "", "p");
+        advance(DELAY_MILLIS);
+        long sync = send(new ClassicCommand.Sync(new Identity("follower", ""), 1, "", "", Map.of()));
+        advance(REBALANCE_MILLIS);
+
+        assertError(sync, ClassicError.REBALANCE_IN_PROGRESS);
+        assertThat(stored.members()).extracting(ClassicMember::id).containsExactly("follower");
+    }
+
+    @Test
+    void aBatchLeaveHasAResultForEachMember() {
+        long held = join("a", "", "p");
+        join("b", "instance", "p");
+        long leave = send(new ClassicCommand.Leave(List.of(
+                new Identity("a", ""),
+                new Identity("old", "instance"),
+                new Identity("", "instance"),
+                new Identity("x", ""))));
+
+        assertThat(replies.get(leave))
+                .isEqualTo(new ClassicReply.Left(List.of(
+                        ClassicError.NONE,
+                        ClassicError.FENCED_INSTANCE_ID,
+                        ClassicError.NONE,
+                        ClassicError.UNKNOWN_MEMBER_ID)));
+        assertError(held, ClassicError.UNKNOWN_MEMBER_ID);
+        assertThat(stored.phase()).isEqualTo(Phase.EMPTY);
+        assertThat(groups.nextDeadlineMillis()).isEmpty();
+    }
+
+    @Test
+    void offeredIdsAreBoundedAndExpire() {
+        for (int i = 0; i <= ClassicGroups.OFFERED_IDS_MAX; i++) {
+            assertError(join("m" + i, IdSource.OFFERED, 0), ClassicError.MEMBER_ID_REQUIRED);
+        }
+        assertError(join("m0", IdSource.CLIENT, 0), ClassicError.UNKNOWN_MEMBER_ID);
+        join("m1", IdSource.CLIENT, 0);
+        assertThat(groups.memberCount(group)).isEqualTo(1);
+        advance(SESSION_MILLIS);
+        assertError(join("m2", IdSource.CLIENT, 0), ClassicError.UNKNOWN_MEMBER_ID);
+    }
+
+    @Test
+    void metadataIsBoundedForEachGroupAndForTheCoordinator() {
+        int bytes = ClassicGroups.GROUP_METADATA_BYTES_MAX - 1_000;
+        join("a", IdSource.GENERATED, bytes);
+        assertError(join("b", IdSource.GENERATED, 1_000), ClassicError.GROUP_MAX_SIZE_REACHED);
+        for (int i = 1; i < ClassicGroups.COORDINATOR_BYTES_MAX / bytes; i++) {
+            group = "g" + i;
+            join("a", IdSource.GENERATED, bytes);
+        }
+        group = "last";
+        assertError(join("a", IdSource.GENERATED, bytes), ClassicError.GROUP_MAX_SIZE_REACHED);
+
+        advance(DELAY_MILLIS);
+        advance(SESSION_MILLIS);
+        join("a", IdSource.GENERATED, bytes);
+        assertThat(groups.memberCount(group)).isEqualTo(1);
+    }
+
+    @Test
+    void truncatedAssignmentsAreMalformed() {
+        var topics = List.of(new ConsumerProtocol.AssignedTopic("t", List.of(1, 2)));
+        Bytes encoded = ConsumerProtocol.writeAssignment(topics);
+
+        assertThat(ConsumerProtocol.assignment(encoded)).contains(topics);
+        for (int size = 0; size < encoded.size() - Integer.BYTES; size++) {
+            assertThat(ConsumerProtocol.assignment(encoded.slice(0, size))).isEmpty();
+        }
+        assertThat(ConsumerProtocol.subscription(Bytes.wrap(new byte[] {0, 0, 127, -1, -1, -1})))
+                .isEmpty();
+    }
+
+    private long join(String id, String instanceId, String... protocols) {
+        return join(
+                id,
+                instanceId,
+                IdSource.GENERATED,
+                Stream.of(protocols)
+                        .map(name -> new ClassicMember.Protocol(name, Bytes.EMPTY))
+                        .toList());
+    }
+
+    private long join(String id, IdSource source, int metadataBytes) {
+        return join(id, "", source, List.of(new ClassicMember.Protocol("p", Bytes.wrap(new byte[metadataBytes]))));
+    }
+
+    private long join(String id, String instanceId, IdSource source, List<ClassicMember.Protocol> protocols) {
+        return send(new ClassicCommand.Join(
+                new ClassicMember(id, instanceId, "", "", SESSION_MILLIS, REBALANCE_MILLIS, protocols, Owner.NONE),
+                source,
+                "consumer",
+                true));
+    }
+
+    private long send(ClassicCommand command) {
+        groups.handle(group, 0, ++lastRequest, command, nowMillis, this);
+        return lastRequest;
+    }
+
+    private void advance(long millis) {
+        nowMillis += millis;
+        groups.expire(nowMillis, this);
+    }
+
+    private void assertError(long request, ClassicError error) {
+        assertThat(replies.get(request)).isEqualTo(new ClassicReply.Status(error));
+    }
+}

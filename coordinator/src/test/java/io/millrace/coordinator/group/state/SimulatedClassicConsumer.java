@@ -1,0 +1,195 @@
+package io.millrace.coordinator.group.state;
+
+import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.group.classic.ConsumerProtocol;
+import io.millrace.coordinator.group.classic.ConsumerProtocol.AssignedTopic;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.Bytes;
+import java.nio.ByteBuffer;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+
+/** A classic member, eager or cooperative, in a group with KIP-848 members. */
+final class SimulatedClassicConsumer extends SimulatedConsumer {
+    private final SimulatedMembers group;
+    private final Random random;
+    private final String name;
+    private final boolean cooperative;
+    private int generation;
+    private int knownTopics;
+    private int lastRequest;
+    private long nextMillis;
+    private Runnable next = this::join;
+
+    SimulatedClassicConsumer(SimulatedMembers group, Random random, String name) {
+        this.group = group;
+        this.random = random;
+        this.name = name;
+        this.cooperative = random.nextBoolean();
+    }
+
+    @Override
+    void begin() {
+        group.every(() -> 100 + random.nextInt(100), () -> {
+            if (isRunning() && group.now() >= nextMillis) {
+                next.run();
+            }
+        });
+    }
+
+    private boolean isRunning() {
+        return alive && group.now() >= pausedUntil;
+    }
+
+    @Override
+    boolean isProcessing(PartitionKey partition) {
+        return isRunning() && positions.containsKey(partition) && group.isClassicMember(id);
+    }
+
+    @Override
+    void leave() {
+        alive = false;
+        group.send(
+                new GroupCommand.Classic(SimulatedMembers.GROUP, new ClassicCommand.Leave(List.of(self()))),
+                reply -> {});
+    }
+
+    private ClassicCommand.Identity self() {
+        return new ClassicCommand.Identity(id, "");
+    }
+
+    private void join() {
+        if (!cooperative) {
+            positions.clear();
+        }
+        var source = id.isEmpty() ? ClassicCommand.IdSource.OFFERED : ClassicCommand.IdSource.CLIENT;
+        id = id.isEmpty() ? name + "-" + lastRequest : id;
+        knownTopics = group.topics().all().size();
+        byte[] topics = ConsumerProtocol.writeSubscription(group.topics().all().stream()
+                        .map(TopicsSnapshot.Topic::name)
+                        .toList())
+                .toByteArray();
+        byte[] owned = encode(new TreeSet<>(positions.keySet())).toByteArray();
+        Bytes metadata = Bytes.wrap(ByteBuffer.allocate(topics.length + owned.length)
+                .put(topics)
+                .put(owned, 2, owned.length - 2)
+                .putShort(0, (short) 2)
+                .flip());
+        var member = new ClassicMember(
+                id,
+                "",
+                "",
+                "",
+                SimulatedMembers.SESSION,
+                SimulatedMembers.REBALANCE,
+                List.of(new ClassicMember.Protocol("p", metadata)),
+                Owner.NONE);
+        after(SimulatedMembers.SESSION, this::join);
+        call(new ClassicCommand.Join(member, source, "consumer", true), reply -> sync((ClassicReply.Joined) reply));
+    }
+
+    private void sync(ClassicReply.Joined joined) {
+        if (joined.generation() < generation) {
+            return;
+        }
+        generation = joined.generation();
+        call(new ClassicCommand.Sync(self(), generation, "", "", assign(joined.members())), reply -> {
+            Set<PartitionKey> assigned =
+                    decode(ConsumerProtocol.assignment(((ClassicReply.Synced) reply).assignment()));
+            group.rebalances++;
+            assigned.forEach(partition -> positions.putIfAbsent(partition, 0L));
+            if (assigned.containsAll(positions.keySet())) {
+                poll();
+            } else {
+                after(random.nextInt(1_500), () -> {
+                    positions.keySet().retainAll(assigned);
+                    join();
+                });
+            }
+        });
+    }
+
+    /** Withholds the partitions that another member still owns. */
+    private Map<String, Bytes> assign(List<ClassicReply.Subscription> members) {
+        Map<PartitionKey, String> owners = new HashMap<>();
+        members.forEach(member -> decode(ConsumerProtocol.owned(member.metadata()))
+                .forEach(partition -> owners.put(partition, member.memberId())));
+        Map<String, Bytes> assignments = new HashMap<>();
+        for (ClassicReply.Subscription member : members) {
+            assignments.put(
+                    member.memberId(),
+                    encode(group.partitions.stream()
+                            .filter(it -> it.partition() % members.size() == members.indexOf(member))
+                            .filter(it ->
+                                    owners.getOrDefault(it, member.memberId()).equals(member.memberId()))
+                            .toList()));
+        }
+        return assignments;
+    }
+
+    private void poll() {
+        for (PartitionKey partition : new TreeSet<>(positions.keySet())) {
+            long position = group.now();
+            group.processed(partition, position);
+            var offset = new GroupCommand.PartitionOffset(partition, "t", new OffsetAndMetadata(position, id));
+            group.send(
+                    new GroupCommand.KafkaCommit(
+                            new GroupCommand.Commit(SimulatedMembers.GROUP, id, generation, List.of(offset), false),
+                            ""),
+                    reply -> {});
+        }
+        after(700, knownTopics == group.topics().all().size() ? this::poll : this::join);
+        call(new ClassicCommand.Heartbeat(self(), generation), reply -> {});
+    }
+
+    private void after(long millis, Runnable action) {
+        nextMillis = group.now() + millis;
+        next = action;
+    }
+
+    /** A join has no generation, so the protocol assumes that it does not arrive after the member's next request. */
+    private void call(ClassicCommand command, Consumer<ClassicReply> onSuccess) {
+        int request = ++lastRequest;
+        group.send(
+                new GroupCommand.Classic(SimulatedMembers.GROUP, command),
+                () -> request == lastRequest || !(command instanceof ClassicCommand.Join),
+                response -> {
+                    if (request != lastRequest || !isRunning() || !(response instanceof GroupReply.Classic classic)) {
+                        return;
+                    }
+                    lastRequest++;
+                    if (classic.reply() instanceof ClassicReply.Status status && status.error() != ClassicError.NONE) {
+                        if (status.error() != ClassicError.REBALANCE_IN_PROGRESS) {
+                            positions.clear();
+                        }
+                        id = status.error() == ClassicError.UNKNOWN_MEMBER_ID ? "" : id;
+                        after(0, this::join);
+                    } else {
+                        onSuccess.accept(classic.reply());
+                    }
+                });
+    }
+
+    private Bytes encode(Collection<PartitionKey> partitions) {
+        return ConsumerProtocol.writeAssignment(partitions.stream()
+                .map(it -> new AssignedTopic(
+                        group.topics().withId(it.topicId()).orElseThrow().name(), List.of(it.partition())))
+                .toList());
+    }
+
+    private Set<PartitionKey> decode(Optional<List<AssignedTopic>> topics) {
+        return new TreeSet<>(ClassicMembership.partitions(topics.orElse(List.of()), group.topics())
+                .toList());
+    }
+}

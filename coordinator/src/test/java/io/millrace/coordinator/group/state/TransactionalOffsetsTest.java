@@ -1,0 +1,205 @@
+package io.millrace.coordinator.group.state;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.group.assign.AssignorRegistry;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.routing.PartitionKey;
+import io.millrace.node.security.Authorizer;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Tests the offsets of transactions. The coordinator is loaded from a checkpoint before every command. */
+class TransactionalOffsetsTest {
+    private static final String G = "g";
+    private static final long WEEK = 7 * 24 * 3_600_000L;
+    private static final PartitionKey FIRST = new PartitionKey(7, 0);
+    private static final TopicsSnapshot TOPICS =
+            new TopicsSnapshot(List.of(new TopicsSnapshot.Topic("t", 7, Collections.nCopies(2, Set.of()))), 9);
+
+    private GroupTable log = new GroupTable();
+
+    private GroupStateMachine load() {
+        GroupTable table = new GroupTable();
+        log.records().forEach(table::apply);
+        var limits = new GroupStateMachine.Limits(3, 5, WEEK, 0);
+        var machine = new GroupStateMachine(table, AssignorRegistry.builtIn(), Authorizer.ALLOW_ALL, limits, 0);
+        log = new GroupTable();
+        for (var key = machine.keyAfter(""); key.isPresent(); key = machine.keyAfter(key.get())) {
+            machine.snapshot(key.get()).forEach(log::apply);
+        }
+        machine.topicsChanged(TOPICS, 0).records().forEach(log::apply);
+        return machine;
+    }
+
+    private GroupReply handle(GroupCommand command) {
+        GroupStateMachine machine = load();
+        var decision = machine.handle(command, 0);
+        decision.records().forEach(log::apply);
+        assertThat(log).isEqualTo(machine.table());
+        return decision.reply();
+    }
+
+    private static GroupCommand.Commit commit(String member, long epoch, long offset, boolean allowRewind) {
+        var position = new GroupCommand.PartitionOffset(FIRST, "t", new OffsetAndMetadata(offset, ""));
+        return new GroupCommand.Commit(G, member, epoch, List.of(position), allowRewind);
+    }
+
+    private GroupReply add(long producerId, long number, long offset) {
+        return handle(new GroupCommand.TransactionalCommit(
+                commit("", -1, offset, true), Optional.of(""), producerId, number, false));
+    }
+
+    private GroupReply addNative(GroupCommand.Commit commit) {
+        return handle(new GroupCommand.TransactionalCommit(commit, Optional.empty(), 1, 1, false));
+    }
+
+    private void end(long producerId, long number, boolean commit) {
+        assertThat(handle(new GroupCommand.EndTransaction(G, producerId, number, commit)))
+                .isEqualTo(new GroupReply.Done());
+    }
+
+    private void assertOffsets(boolean stable, Long... committed) {
+        var fetched = (GroupReply.Offsets) handle(new GroupCommand.FetchOffsets(G, "", 0));
+        assertThat(fetched.offsets()).map(entry -> entry.committed().offset()).containsExactly(committed);
+        assertThat(fetched.unstable()).isEqualTo(stable ? List.of() : List.of(FIRST));
+    }
+
+    private static void assertRejected(GroupReply reply, Class<? extends ApiError> error) {
+        assertThat(((GroupReply.Rejected) reply).error()).isInstanceOf(error);
+    }
+
+    @Test
+    void offsetsBecomeVisibleOnlyWithTheirOwnCommitMarker() {
+        add(1, 1, 5);
+        assertOffsets(false);
+        end(1, 1, true);
+        assertOffsets(true, 5L);
+        add(1, 2, 6);
+        end(1, 1, true);
+        end(2, 2, true);
+        assertOffsets(false, 5L);
+        end(1, 2, false);
+        assertOffsets(true, 5L);
+    }
+
+    @Test
+    void markerRejectsLateOffsetsWithoutAGroupUntilItExpires() {
+        end(1, 1, false);
+        assertThat(log.groups()).isEmpty();
+        assertRejected(add(1, 1, 5), ApiError.InvalidTransactionState.class);
+        add(1, 2, 5);
+        end(1, 2, true);
+        handle(new GroupCommand.Delete(G));
+        assertRejected(add(1, 2, 5), ApiError.InvalidTransactionState.class);
+
+        GroupStateMachine machine = load();
+        assertThat(machine.nextDeadlineMillis()).hasValue(TransactionalOffsets.MARKER_RETENTION_MILLIS);
+        machine.expire(TransactionalOffsets.MARKER_RETENTION_MILLIS).records().forEach(log::apply);
+        assertThat(log.records()).isEmpty();
+    }
+
+    /** A deposed coordinator cannot commit the record, and so never responds. */
+    @Test
+    void stableFetchWaitsForAWrite() {
+        GroupStateMachine machine = load();
+        assertThat(machine.handle(new GroupCommand.FetchOffsets(G, "", 0, true), 0)
+                        .records())
+                .containsExactly(new CoordinatorRecord.Barrier(G));
+        assertThat(machine.table().records()).isEmpty();
+    }
+
+    @Test
+    void offsetThatWasWrittenLastWins() {
+        add(2, 1, 9);
+        add(1, 1, 5);
+        end(1, 1, true);
+        end(2, 1, true);
+        assertOffsets(true, 5L);
+
+        add(1, 2, 6);
+        add(2, 2, 7);
+        end(1, 2, true);
+        end(2, 2, true);
+        assertOffsets(true, 7L);
+
+        add(1, 3, 9);
+        handle(new GroupCommand.KafkaCommit(commit("", -1, 2, true), ""));
+        end(1, 3, true);
+        assertOffsets(true, 2L);
+    }
+
+    @Test
+    void delayedNativeCommitsDoNotLowerAPendingOffset() {
+        addNative(commit("", 0, 9, false));
+        addNative(commit("", 0, 8, false));
+        handle(commit("", 0, 7, false));
+        end(1, 1, true);
+        assertOffsets(true, 9L);
+    }
+
+    @Test
+    void pendingOffsetsBlockDeletionResetAndExpiry() {
+        add(1, 1, 5);
+        assertRejected(handle(new GroupCommand.Delete(G)), ApiError.UnstableOffsets.class);
+        assertRejected(handle(commit("", 0, 0, true)), ApiError.UnstableOffsets.class);
+        load().expire(2 * WEEK).records().forEach(log::apply);
+        assertThat(log.groups()).containsKey(G);
+    }
+
+    @Test
+    void damagedGroupAcceptsMarkersAndLosesItsPendingOffsetsWhenDeleted() {
+        add(1, 1, 5);
+        log.apply(new CoordinatorRecord.GroupDamaged(G));
+        end(2, 1, true);
+        handle(new GroupCommand.Delete(G));
+        assertOffsets(true);
+    }
+
+    @Test
+    void deletingTheTopicDiscardsPendingOffsets() {
+        add(1, 1, 5);
+        load().topicsChanged(new TopicsSnapshot(List.of(), 10), 0).records().forEach(log::apply);
+        end(1, 1, true);
+        assertOffsets(true);
+    }
+
+    @Test
+    void sendersAreCheckedAndARejectedPartitionRejectsAll() {
+        var stranger = new GroupCommand.TransactionalCommit(commit("b", 1, 5, true), Optional.of(""), 1, 1, false);
+        assertThat(handle(stranger)).isEqualTo(ClassicMembership.status(ClassicError.ILLEGAL_GENERATION));
+        var settings = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", 9_000, 9_000, Optional.empty());
+        handle(new GroupCommand.Heartbeat(G, "a", 0, Optional.of(settings), Set.of()));
+
+        assertRejected(handle(stranger), ApiError.UnknownMember.class);
+        assertRejected(addNative(commit("", 0, 5, false)), ApiError.GroupNotEmpty.class);
+        assertRejected(
+                addNative(new GroupCommand.Commit(G, "a", 1, positions(3, ""), false)),
+                ApiError.PartitionNotOwned.class);
+        assertOffsets(true);
+        assertThat(addNative(commit("a", 1, 5, false))).isInstanceOf(GroupReply.OffsetsCommitted.class);
+        assertThat(add(2, 1, 5)).isInstanceOf(GroupReply.OffsetsCommitted.class);
+    }
+
+    @Test
+    void pendingOffsetsFitIntoOneWrite() {
+        var large = new GroupCommand.Commit(G, "", 0, positions(500, "x".repeat(4_000)), false);
+        assertThat(addNative(large)).isInstanceOf(GroupReply.OffsetsCommitted.class);
+        assertRejected(
+                handle(new GroupCommand.TransactionalCommit(large, Optional.empty(), 2, 1, false)),
+                ApiError.TransactionLimitReached.class);
+    }
+
+    private static List<GroupCommand.PartitionOffset> positions(int count, String metadata) {
+        return IntStream.range(0, count)
+                .mapToObj(i -> new GroupCommand.PartitionOffset(
+                        new PartitionKey(7, i), "t", new OffsetAndMetadata(1, metadata)))
+                .toList();
+    }
+}

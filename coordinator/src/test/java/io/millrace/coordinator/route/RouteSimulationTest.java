@@ -1,0 +1,272 @@
+package io.millrace.coordinator.route;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.coordinator.route.state.RouteCommand;
+import io.millrace.coordinator.route.state.RouteCounts;
+import io.millrace.coordinator.route.state.RouteDefinition;
+import io.millrace.coordinator.route.state.RouteEffect;
+import io.millrace.coordinator.route.state.RouteRecord;
+import io.millrace.coordinator.route.state.RouteReply;
+import io.millrace.coordinator.route.state.RouteStateMachine;
+import io.millrace.coordinator.route.state.StepResult;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.coordinator.simulation.RuntimeBug;
+import io.millrace.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.coordinator.simulation.SimulatedNetwork;
+import io.millrace.coordinator.transfer.TargetRules;
+import io.millrace.coordinator.transfer.model.ReadResult;
+import io.millrace.coordinator.transfer.model.WriteId;
+import io.millrace.node.capacity.Owner;
+import io.millrace.node.security.RunAs;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.SequencePolicy;
+import io.millrace.partition.producer.WriteVerdict;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.StoredRecord;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * A simulation of a route with the real state machine, codec, record selection and producer state. Coordinators crash
+ * with uncommitted records, steps time out, writes arrive late, the target gains partitions, and the owner loses its
+ * rights or uses up its quota.
+ */
+class RouteSimulationTest {
+    private static final int SEEDS = Integer.getInteger("sim.routes.seeds", 100);
+    private static final RouteDefinition ROUTE = new RouteDefinition("r", "id", "a", 1, "b", 2, "", RunAs.NONE);
+
+    enum Bug {
+        NONE,
+        WRITE_BEFORE_COMMIT,
+        INTENT_NOT_STORED,
+        PROGRESS_NOT_IN_CHECKPOINT,
+        CURRENT_PARTITION_COUNT,
+        REJECTIONS_NOT_STORED,
+        TIMEOUT_IS_SUCCESS
+    }
+
+    @Test
+    void everyAcceptedRecordIsCopiedOnceAndInOrder() {
+        run(Bug.NONE, SEEDS);
+    }
+
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void plantedBugIsFound(Bug bug) {
+        assertThatThrownBy(() -> run(bug, 200))
+                .isInstanceOf(AssertionError.class)
+                .hasMessageContaining("copies");
+    }
+
+    @Test
+    void ownerIsStored() throws Exception {
+        RunAs eve = new RunAs(new Owner("User:eve", false), "10.0.0.1", "token");
+        RouteRecordCodec codec = new RouteRecordCodec();
+        for (RouteDefinition route : List.of(ROUTE, new RouteDefinition("r", "id", "a", 1, "b", 2, "", eve))) {
+            RouteRecord record = new RouteRecord.Defined(route, false);
+            assertThat(codec.decode("r", codec.encode(record))).contains(record);
+        }
+    }
+
+    private static void run(Bug bug, int seeds) {
+        for (int seed = 0; seed < seeds; seed++) {
+            new Run(seed, bug).check();
+        }
+    }
+
+    private static final class Run {
+        private record Target(ProducerState producers, List<StoredRecord> records) {}
+
+        private static final int RECORDS = 120;
+        private static final int DEAD_LETTERS = -1;
+        /** A write with this offset fails until an operator skips the record. */
+        final long unwritable;
+
+        final int seed;
+        final Bug bug;
+        final Random random;
+        final List<List<StoredRecord>> sources = List.of(new ArrayList<>(), new ArrayList<>());
+        final Map<Integer, Target> targets = new TreeMap<>();
+        final SimulatedNetwork network;
+        int targetPartitions = 2;
+        ObjIntConsumer<Effect> operator = (effect, index) -> {};
+
+        Run(int seed, Bug bug) {
+            this.seed = seed;
+            this.bug = bug;
+            this.unwritable = bug == Bug.NONE ? 33 : -1;
+            this.network = new SimulatedNetwork(seed);
+            this.random = network.random;
+            for (int partition = 0; partition < sources.size(); partition++) {
+                for (int offset = 0; offset < RECORDS; offset++) {
+                    Bytes key = random.nextInt(5) == 0 ? null : Bytes.utf8(partition + "-" + random.nextInt(4));
+                    sources.get(partition).add(new StoredRecord(offset, 0, key, null, List.of()));
+                }
+            }
+        }
+
+        void check() {
+            RuntimeBug<RouteRecord> planted = new RuntimeBug<>(
+                    false,
+                    bug == Bug.WRITE_BEFORE_COMMIT,
+                    false,
+                    false,
+                    record -> record instanceof RouteRecord.Progress it
+                            && ((bug == Bug.INTENT_NOT_STORED && !it.pending().isEmpty())
+                                    || (bug == Bug.REJECTIONS_NOT_STORED
+                                            && !it.rejections().isEmpty())),
+                    record -> bug == Bug.PROGRESS_NOT_IN_CHECKPOINT && record instanceof RouteRecord.Progress);
+            var coordinator =
+                    new SimulatedCoordinator<>(network, new RouteCoordinator(), planted, this::start, record -> {});
+            operator = coordinator::skip;
+            coordinator.start(
+                    new RouteStateMachine()
+                            .handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)), 0)
+                            .records(),
+                    200);
+            network.faultEvery(
+                    300,
+                    () -> coordinator.handle(new RouteCommand.SetPaused("r", "id", network.chance(0.3)), reply -> {}));
+            network.faultEvery(1_000, () -> targetPartitions++);
+            network.runFor(4_000);
+            network.heal();
+            network.runFor(1_000);
+            coordinator.handle(new RouteCommand.SetPaused("r", "id", false), reply -> {});
+            network.runFor(5_000);
+
+            Target letters = targets.remove(DEAD_LETTERS);
+            for (int partition = 0; partition < sources.size(); partition++) {
+                int source = partition;
+                assertThat(Stream.ofNullable(letters)
+                                .flatMap(it -> it.records().stream())
+                                .map(it -> DeadLetterHeaders.parse(it).orElseThrow())
+                                .filter(it -> it.partition() == source)
+                                .map(DeadLetterHeaders::offset))
+                        .as("copies in the dead-letter topic, seed %d", seed)
+                        .containsExactlyElementsOf(sources.get(source).stream()
+                                .filter(it -> it.key() == null)
+                                .map(StoredRecord::offset)
+                                .toList());
+            }
+            List<StoredRecord> expected = sources.stream()
+                    .flatMap(List::stream)
+                    .filter(it -> it.key() != null && it.offset() != unwritable)
+                    .toList();
+            assertThat(targets.values().stream().flatMap(it -> it.records().stream()))
+                    .as("copies, seed %d", seed)
+                    .containsExactlyInAnyOrderElementsOf(expected);
+            for (Target target : targets.values()) {
+                target.records().stream()
+                        .collect(Collectors.groupingBy(it -> String.valueOf(it.key())))
+                        .forEach((key, records) -> assertThat(records)
+                                .as("order of copies, seed %d", seed)
+                                .isSortedAccordingTo(Comparator.comparingLong(StoredRecord::offset)));
+            }
+            var summary = (RouteReply.Summary) coordinator.inspect(new RouteCommand.Describe("r"));
+            assertThat(summary.counts().routed())
+                    .as("count of copies, seed %d", seed)
+                    .isEqualTo(expected.size());
+            assertThat(summary.counts().rejected())
+                    .as("count of copies, seed %d", seed)
+                    .isEqualTo(2L * RECORDS - expected.size());
+        }
+
+        void start(Effect effect, Consumer<RouteCommand> report) {
+            if (effect instanceof RouteEffect.Step step) {
+                network.within(30, () -> perform(step, result -> report.accept(step.ended(result))));
+            }
+        }
+
+        void perform(RouteEffect.Step step, Consumer<StepResult> respond) {
+            List<StoredRecord> source = sources.get(step.progress().partition());
+            if (network.fault(0.02)) {
+                boolean throttled = step.kind() == RouteEffect.Step.Kind.SCAN && random.nextBoolean();
+                respond.accept(throttled ? new StepResult.Measured(RECORDS) : new StepResult.Denied("no right"));
+                return;
+            }
+            switch (step.kind()) {
+                case MEASURE -> respond.accept(new StepResult.Measured(RECORDS));
+                case SCAN -> {
+                    int from = (int) step.progress().nextOffset();
+                    int to = Math.min(RECORDS, from + random.nextInt(8));
+                    ReadResult read = new ReadResult(source.subList(from, to), List.of(), to, 0, RECORDS, false);
+                    respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true))
+                            .result());
+                }
+                case COPY ->
+                    copy(
+                            step,
+                            step.progress().pending().stream()
+                                    .map(it -> source.get(it.intValue()))
+                                    .toList(),
+                            respond);
+            }
+        }
+
+        void copy(RouteEffect.Step step, List<StoredRecord> records, Consumer<StepResult> respond) {
+            RouteRecord.Progress intent = bug == Bug.CURRENT_PARTITION_COUNT
+                    ? new RouteRecord.Progress(
+                            "r", 0, 0, 0, List.of(), step.progress().rejections(), targetPartitions, RouteCounts.NONE)
+                    : step.progress();
+            boolean timedOut = false;
+            var batches = RouteWorker.byTarget(intent, records);
+            List<StoredRecord> letters = RouteWorker.deadLetters(step, records);
+            if (!letters.isEmpty()) {
+                batches.put(DEAD_LETTERS, letters);
+            }
+            for (var batch : batches.entrySet()) {
+                WriteId id = batch.getKey() == DEAD_LETTERS ? step.deadLetterWriteId() : step.writeId();
+                Runnable write = () -> write(id, batch.getKey(), batch.getValue());
+                if (batch.getValue().stream().anyMatch(it -> it.offset() == unwritable)) {
+                    timedOut = true;
+                    network.within(
+                            100, () -> operator.accept(step, step.offsets().indexOf(unwritable)));
+                } else if (network.fault(0.1)) {
+                    timedOut = true;
+                    network.within(SimulatedNetwork.DELAY_MILLIS_MAX, random.nextBoolean() ? write : () -> {});
+                } else {
+                    write.run();
+                }
+            }
+            respond.accept(
+                    timedOut && bug != Bug.TIMEOUT_IS_SUCCESS
+                            ? new StepResult.Failed("timeout")
+                            : new StepResult.Copied(
+                                    new RouteCounts(records.size() - letters.size(), 0, letters.size(), 0, "")));
+        }
+
+        void write(WriteId id, int partition, List<StoredRecord> records) {
+            Target target = targets.computeIfAbsent(
+                    partition, p -> new Target(new ProducerState(Optional.empty()), new ArrayList<>()));
+            WriteId shifted = new WriteId(id.writer(), id.number() + Short.MAX_VALUE - 5); // so that the epoch wraps
+            var batch = Optional.of(new ProducerBatch(shifted.producerId(), shifted.epoch(), 0, records.size()));
+            if (target.producers()
+                            .propose(
+                                    batch,
+                                    records.size(),
+                                    List.of(),
+                                    target.records().size(),
+                                    0,
+                                    SequencePolicy.STRICT)
+                    instanceof WriteVerdict.Append) {
+                target.records().addAll(records);
+            }
+        }
+    }
+}

@@ -1,0 +1,474 @@
+package io.millrace.coordinator.runtime;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.ManualTime;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Attempt;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Await;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Command;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Crash;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Finish;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Get;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Put;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Start;
+import io.millrace.coordinator.runtime.KeyValueCoordinator.Value;
+import io.millrace.node.CaughtUpView;
+import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionCommand.ProduceInTerm;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatches;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests the runtime with a tiny state machine, a probe as its partition, and a manual clock. */
+class CoordinatorActorTest {
+    private static final ActorTestKit KIT = ActorTestKit.create(ManualTime.config()
+            .withFallback(ConfigFactory.parseString(
+                    "akka.actor.provider = local, akka.actor.testkit.typed.single-expect-default = 30 s")));
+    private static final ManualTime TIME = ManualTime.get(KIT.system());
+    private static final KeyValueCoordinator TYPE = new KeyValueCoordinator();
+    private static final long TERM = 7;
+
+    private final TestProbe<PartitionCommand> partition = KIT.createTestProbe();
+    private final TestProbe<PartitionReply> client = KIT.createTestProbe();
+    private final List<Unreadable> unreadable = new CopyOnWriteArrayList<>();
+    /** The committed batches, by base offset. */
+    private final TreeMap<Long, Payload> log = new TreeMap<>();
+
+    private long logEnd;
+    private long lastRequest;
+    private ActorRef<ReplicaMessage> coordinator = KIT.system().deadLetters();
+
+    @AfterEach
+    void stopCoordinator() {
+        KIT.stop(coordinator);
+        TYPE.attempts.clear();
+    }
+
+    @AfterAll
+    static void shutDown() {
+        KIT.shutdownTestKit();
+    }
+
+    private void start() {
+        start(1 << 30);
+    }
+
+    private void start(long checkpointBytes) {
+        var settings = new CoordinatorSettings(
+                CaughtUpView.of(ClusterMetadata.EMPTY),
+                () -> 0,
+                () -> 0,
+                new CoordinatorSettings.Limits(checkpointBytes, 2, 1 << 20, 2),
+                new CapacityRegistry(),
+                (topic, number, offset, reason) -> unreadable.add(reason));
+        coordinator = KIT.spawn(CoordinatorActor.create(
+                TYPE, new ReplicaId(TYPE.topic(), 5, 0, 1), TERM, partition.ref(), settings, () -> {}));
+        serveLog();
+    }
+
+    private void serveLog() {
+        long start = log.isEmpty() ? 0 : log.firstKey();
+        var offsets = partition.expectMessageClass(PartitionCommand.GetOffsets.class);
+        offsets.replyTo().tell(new PartitionReply.Offsets(offsets.requestId(), start, logEnd, Optional.empty()));
+        for (Payload batch : log.values()) {
+            var fetch = partition.expectMessageClass(PartitionCommand.Fetch.class);
+            fetch.replyTo().tell(new PartitionReply.Fetched(fetch.requestId(), LogSlice.of(batch), start, logEnd));
+        }
+    }
+
+    private long send(Command command) {
+        coordinator.tell(new PartitionCommand.Coordinate(
+                ++lastRequest, TYPE.messages().encodeCommand(command), 5_000, client.ref()));
+        return lastRequest;
+    }
+
+    private long put(String key, String value) {
+        return send(new Put(List.of(new KeyValueCoordinator.Pair(key, value))));
+    }
+
+    /** Waits until the coordinator has handled all earlier messages, and checks that it sent nothing more. */
+    private void expectIdle() {
+        PartitionCommand marker = new PartitionCommand.GetOffsets(-1, client.ref());
+        coordinator.tell(marker);
+        partition.expectMessage(marker);
+        client.expectNoMessage(Duration.ZERO);
+    }
+
+    private void advance(long millis) {
+        expectIdle();
+        TIME.timePasses(Duration.ofMillis(millis));
+    }
+
+    private ProduceInTerm expectWrite() {
+        ProduceInTerm write = partition.expectMessageClass(ProduceInTerm.class);
+        assertThat(write.term()).isEqualTo(TERM);
+        return write;
+    }
+
+    private void append(Payload batch, int records) {
+        RecordBatches.assignOffsets(
+                batch.array(), batch.arrayOffset(), batch.arrayOffset() + batch.sizeBytes(), logEnd, 1);
+        log.put(logEnd, batch);
+        logEnd += records;
+    }
+
+    private void commit(ProduceInTerm write) {
+        PartitionCommand.Produce produce = write.produce();
+        long baseOffset = logEnd;
+        append(produce.batches(), produce.recordCount());
+        produce.replyTo()
+                .tell(new PartitionReply.Produced(produce.requestId(), baseOffset, produce.recordCount(), false));
+    }
+
+    private void expectResponse(long request, String value) {
+        PartitionReply.Coordinated reply = client.expectMessageClass(PartitionReply.Coordinated.class);
+        assertThat(reply.requestId()).isEqualTo(request);
+        assertThat(TYPE.messages().decodeReply(reply.response())).isEqualTo(new Value(value));
+    }
+
+    @Test
+    void writesArePipelinedUpToTheLimitAndThenBatched() {
+        start();
+        long a = put("a", "1");
+        long b = put("b", "2");
+        long c = put("c", "3");
+        long read = send(new Get("c"));
+        long d = put("d", "4");
+        ProduceInTerm first = expectWrite();
+        ProduceInTerm second = expectWrite();
+        expectIdle();
+        assertThat(first.predecessorId()).isEqualTo(ProduceInTerm.NO_PREDECESSOR);
+        assertThat(second.predecessorId()).isEqualTo(first.produce().requestId());
+
+        commit(first);
+        expectResponse(a, "");
+        ProduceInTerm third = expectWrite();
+        assertThat(third.produce().recordCount()).isEqualTo(2);
+        assertThat(third.predecessorId()).isEqualTo(second.produce().requestId());
+        commit(second);
+        expectResponse(b, "");
+        expectIdle();
+        commit(third);
+        expectResponse(c, "");
+        expectResponse(read, "3");
+        expectResponse(d, "");
+    }
+
+    @Test
+    void logIsLoadedAgainOnlyAfterTheWritesBeforeARejectedOneHaveEnded() {
+        start();
+        long a = put("a", "1");
+        long b = put("b", "2");
+        long c = put("c", "3");
+        ProduceInTerm first = expectWrite();
+        PartitionCommand.Produce second = expectWrite().produce();
+        second.replyTo().tell(new PartitionReply.DiskFull(second.requestId()));
+        client.expectMessage(new PartitionReply.DiskFull(c));
+        advance(100);
+        expectIdle();
+
+        commit(first);
+        expectResponse(a, "");
+        client.expectMessage(new PartitionReply.DiskFull(b));
+        advance(100);
+        serveLog();
+        expectResponse(send(new Get("a")), "1");
+        expectResponse(send(new Get("b")), "");
+    }
+
+    /** The partition stays leader, so no other coordinator would take over. */
+    @Test
+    void coordinatorRecoversWhenTooFewReplicasAreInSync() {
+        start();
+        long request = put("a", "1");
+        PartitionCommand.Produce write = expectWrite().produce();
+        write.replyTo().tell(new PartitionReply.NotEnoughReplicas(write.requestId(), 1, 2));
+        client.expectMessage(new PartitionReply.OutcomeUnknown(request));
+        advance(100);
+        serveLog();
+        expectResponse(send(new Get("a")), "");
+    }
+
+    @Test
+    void exceptionDiscardsTheStateButNotTheWritesInFlight() {
+        start();
+        long a = put("a", "1");
+        ProduceInTerm write = expectWrite();
+        expectResponse(send(new Crash()), "InternalServerError");
+        commit(write);
+        expectResponse(a, "");
+        advance(1_000);
+        serveLog();
+        expectResponse(send(new Get("a")), "1");
+    }
+
+    @Test
+    void recordsOfOneKeyStayInOneWrite() {
+        start();
+        String large = "x".repeat(300 << 10);
+        send(new Put(List.of(
+                new KeyValueCoordinator.Pair("a", large),
+                new KeyValueCoordinator.Pair("b", large),
+                new KeyValueCoordinator.Pair("a", large))));
+
+        assertThat(expectWrite().produce().recordCount()).isEqualTo(2);
+        assertThat(expectWrite().produce().recordCount()).isEqualTo(1);
+    }
+
+    @Test
+    void commandsAreRejectedWithoutEffectWhileTheQueueIsFull() {
+        start();
+        long large = put("a", "x".repeat(1 << 20));
+        ProduceInTerm write = expectWrite();
+        client.expectMessage(new PartitionReply.Overloaded(put("b", "2"), 1 << 20));
+
+        commit(write);
+        expectResponse(large, "");
+        expectResponse(send(new Get("b")), "");
+    }
+
+    @Test
+    void deferredResponseIsSentWhenItsCompletionIsCommitted() {
+        start();
+        long waiting = send(new Await("a"));
+        long put = put("a", "1");
+        ProduceInTerm write = expectWrite();
+        advance(60_000);
+        expectIdle();
+
+        commit(write);
+        expectResponse(waiting, "1");
+        expectResponse(put, "");
+    }
+
+    @Test
+    void deferredRequestGetsItsFallbackWhenReplacedOverTheLimitOrExpired() {
+        start();
+        long replaced = send(new Await("a"));
+        long a = send(new Await("a"));
+        expectResponse(replaced, "fallback");
+        advance(1);
+        long b = send(new Await("b"));
+        expectResponse(send(new Await("c")), "fallback");
+
+        advance(4_998);
+        advance(1);
+        expectResponse(a, "fallback");
+        advance(1);
+        expectResponse(b, "fallback");
+    }
+
+    /** A transaction's commit waits like this. DiskFull would mean that it had no effect. */
+    @Test
+    void deferredCommandThatTookEffectIsNotRejectedWithALaterWrite() {
+        start();
+        long completed = send(new KeyValueCoordinator.PutAndAwait("a"));
+        commit(expectWrite());
+        long expired = send(new KeyValueCoordinator.PutAndAwait("b"));
+        commit(expectWrite());
+        long put = put("a", "1");
+        PartitionCommand.Produce write = expectWrite().produce();
+        advance(5_000);
+        expectIdle();
+
+        write.replyTo().tell(new PartitionReply.DiskFull(write.requestId()));
+
+        assertThat(client.receiveSeveralMessages(3))
+                .containsExactly(
+                        new PartitionReply.OutcomeUnknown(completed),
+                        new PartitionReply.DiskFull(put),
+                        new PartitionReply.OutcomeUnknown(expired));
+    }
+
+    @Test
+    void deferredRequestIsRedirectedWhenTheCoordinatorStops() {
+        start();
+        long waiting = send(new Await("a"));
+        expectIdle();
+        KIT.stop(coordinator);
+
+        assertThat(client.expectMessageClass(PartitionReply.NotLeader.class).requestId())
+                .isEqualTo(waiting);
+    }
+
+    @Test
+    void commandsAreServedDuringACheckpointAndSurviveTheTruncation() {
+        String large = "x".repeat(60 << 10);
+        start(350 << 10);
+        for (String key : List.of("b", "c", "d", "e", "f", "g")) {
+            long request = put(key, large);
+            commit(expectWrite());
+            expectResponse(request, "");
+        }
+        ProduceInTerm firstChunk = expectWrite();
+        assertThat(firstChunk.produce().recordCount()).isEqualTo(2);
+
+        // A new key before the checkpoint's position, a key that it has written, and one that it has not reached.
+        long request = send(new Put(List.of("a", "b", "f").stream()
+                .map(key -> new KeyValueCoordinator.Pair(key, "new"))
+                .toList()));
+        ProduceInTerm change = expectWrite();
+        commit(firstChunk);
+        commit(change);
+        expectResponse(request, "");
+        commit(expectWrite());
+        commit(expectWrite());
+        partition.expectMessage(new PartitionCommand.DeleteRecordsBefore(TERM, 6));
+
+        KIT.stop(coordinator);
+        log.headMap(6L).clear();
+        start();
+        for (String key : List.of("a", "b", "c", "d", "e", "f", "g")) {
+            expectResponse(send(new Get(key)), "abf".contains(key) ? "new" : large);
+        }
+    }
+
+    @Test
+    void unreadableRecordsAffectOnlyTheirKey() {
+        List<CoordinatorLog.Entry> entries = new ArrayList<>();
+        for (String record : List.of("a:=1", "b:=2", "a:?later", "b:garbage", ":=3", "c:=4")) {
+            String[] parts = record.split(":", -1);
+            entries.add(new CoordinatorLog.Entry(
+                    Bytes.wrap(parts[0].getBytes(UTF_8)), Bytes.wrap(parts[1].getBytes(UTF_8))));
+        }
+        append(CoordinatorLog.encode(entries, 0), entries.size());
+        start();
+
+        expectResponse(send(new Get("a")), "1");
+        expectResponse(send(new Get("b")), "damaged");
+        expectResponse(send(new Get("c")), "4");
+        assertThat(unreadable).containsExactly(Unreadable.UNKNOWN_TYPE, Unreadable.MALFORMED, Unreadable.MALFORMED);
+    }
+
+    private Attempt expectAttempt(String key) throws InterruptedException {
+        Attempt attempt = Objects.requireNonNull(TYPE.attempts.poll(30, TimeUnit.SECONDS), "no attempt was made");
+        assertThat(attempt.effect()).isEqualTo(new Finish(key));
+        return attempt;
+    }
+
+    private static Optional<Command> done(String key) {
+        return Optional.of(new Put(List.of(new KeyValueCoordinator.Pair(key, "done"))));
+    }
+
+    @Test
+    void effectStartsAfterTheCommitAndIsRetriedUntilItsResultIsHandled() throws InterruptedException {
+        start();
+        long request = send(new Start("a"));
+        ProduceInTerm write = expectWrite();
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+
+        commit(write);
+        expectResponse(request, "");
+        Attempt first = expectAttempt("a");
+        expectIdle();
+        first.result().completeExceptionally(new IllegalStateException("a planted failure"));
+        advance(99);
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+        advance(1);
+        expectAttempt("a").result().complete(done("a"));
+        commit(expectWrite());
+        expectResponse(send(new Get("a")), "done");
+        advance(100);
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+    }
+
+    @Test
+    void loadingRepeatsOnlyCommittedEffectsAndIgnoresEarlierAttempts() throws InterruptedException {
+        start();
+        long committed = send(new Start("a"));
+        commit(expectWrite());
+        expectResponse(committed, "");
+        Attempt stale = expectAttempt("a");
+        long rejected = send(new Start("b"));
+        PartitionCommand.Produce write = expectWrite().produce();
+        write.replyTo().tell(new PartitionReply.DiskFull(write.requestId()));
+        client.expectMessage(new PartitionReply.DiskFull(rejected));
+        advance(100);
+        serveLog();
+
+        Attempt repeated = expectAttempt("a");
+        stale.result().complete(done("a"));
+        expectIdle();
+        assertThat(TYPE.attempts).isEmpty();
+        repeated.result().complete(done("a"));
+        commit(expectWrite());
+        expectResponse(send(new Get("a")), "done");
+    }
+
+    @Test
+    void attemptsInFlightAreLimited() throws InterruptedException {
+        List<CoordinatorLog.Entry> entries = new ArrayList<>();
+        for (int i = 0; i <= EffectQueue.IN_FLIGHT_MAX; i++) {
+            entries.add(CoordinatorLog.Entry.of(TYPE, new KeyValueCoordinator.Pair("k" + (10_000 + i), "pending")));
+        }
+        append(CoordinatorLog.encode(entries, 0), entries.size());
+        start();
+        Attempt first = expectAttempt("k10000");
+        expectIdle();
+        assertThat(TYPE.attempts).hasSize(EffectQueue.IN_FLIGHT_MAX - 1);
+
+        TYPE.attempts.clear();
+        first.result().complete(Optional.empty());
+        expectAttempt("k" + (10_000 + EffectQueue.IN_FLIGHT_MAX));
+    }
+
+    @Test
+    void effectWithoutMessagesIsListedButCannotBeSkipped() throws InterruptedException {
+        start();
+        long request = send(new Start("a"));
+        commit(expectWrite());
+        expectResponse(request, "");
+        Attempt attempt = expectAttempt("a");
+        expectIdle();
+        attempt.result().completeExceptionally(new IllegalStateException("a planted failure"));
+
+        assertThat(ask(new StalledWrites.ListStalled("other")).records()).isEmpty();
+        StalledRecord listed =
+                ask(new StalledWrites.ListStalled("topic")).records().get(0);
+        assertThat(listed.error()).contains("a planted failure");
+        assertThat(ask(new StalledWrites.SkipStalled(listed.id())).error().toString())
+                .contains("cannot be skipped");
+    }
+
+    private StalledWrites.Result ask(StalledWrites.Command command) {
+        coordinator.tell(
+                new PartitionCommand.Coordinate(0, StalledWrites.MESSAGES.encodeCommand(command), 0, client.ref()));
+        return (StalledWrites.Result) StalledWrites.MESSAGES.decodeReply(
+                client.expectMessageClass(PartitionReply.Coordinated.class).response());
+    }
+
+    @Test
+    void unknownCommandIsRejected() {
+        start();
+        coordinator.tell(new PartitionCommand.Coordinate(
+                1, Payload.wrap("{\"type\":\"later\"}".getBytes(UTF_8)), 0, client.ref()));
+
+        expectResponse(1, "InvalidRequest");
+    }
+}

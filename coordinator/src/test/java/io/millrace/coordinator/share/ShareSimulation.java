@@ -1,0 +1,359 @@
+package io.millrace.coordinator.share;
+
+import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredShareGroup;
+import io.millrace.coordinator.format.StoredShareRecord;
+import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.share.state.MessageLocation;
+import io.millrace.coordinator.share.state.ShareCommand;
+import io.millrace.coordinator.share.state.ShareCommand.Action;
+import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.coordinator.share.state.ShareRecord;
+import io.millrace.coordinator.share.state.ShareReply;
+import io.millrace.coordinator.simulation.RuntimeBug;
+import io.millrace.coordinator.simulation.SimulatedCoordinator;
+import io.millrace.coordinator.simulation.SimulatedNetwork;
+import io.millrace.node.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/**
+ * A share group under failovers, checkpoints and network faults, with consumers that fail, stall and die. The checks use
+ * only what the consumers and the dead-letter topic see.
+ *
+ * <p>A reset moves a partition forward or back to an unused range of offsets, so each offset has only one history.
+ */
+final class ShareSimulation {
+    private static final String GROUP = "g";
+    private static final long TOPIC = 5;
+    private static final int LEASE_MILLIS = 400;
+    private static final int RETRIES = 2;
+    private static final int RANGE = 1_000;
+
+    enum Bug {
+        NONE,
+        RESPONDS_BEFORE_COMMIT,
+        WRITES_DEAD_LETTERS_BEFORE_COMMIT,
+        FORGETS_EFFECTS_IN_FAILOVER,
+        DOES_NOT_STORE_LEASES,
+        DOES_NOT_STORE_RESETS,
+        DOES_NOT_STORE_ACKNOWLEDGEMENTS,
+        DOES_NOT_STORE_WRITE_NUMBERS,
+        OMITS_MESSAGES_FROM_CHECKPOINTS,
+        OVERTAKES_WITH_THE_SAME_PRODUCER_ID,
+        IGNORES_KEYS
+    }
+
+    static final class Violation extends RuntimeException {
+        Violation(String message) {
+            super(message);
+        }
+    }
+
+    /** What is known about one message outside the coordinator. */
+    private static final class History {
+        final MessageLocation location;
+        final long key;
+        final boolean poison;
+        final Set<Integer> deliveryCounts = new HashSet<>();
+        boolean processed;
+        boolean acknowledged;
+        boolean deadLettered;
+        boolean failed;
+        boolean skipped;
+        /** Since when it must not be leased, because it is finished or its successor was delivered. */
+        long closedAtMillis = Long.MAX_VALUE;
+
+        int latestCount;
+        long heldUntilMillis;
+
+        History(MessageLocation location, long key, boolean poison) {
+            this.location = location;
+            this.key = key;
+            this.poison = poison;
+        }
+    }
+
+    final SimulatedNetwork network;
+    final SimulatedCoordinator<ShareCommand, ShareRecord, ShareReply> coordinator;
+    int acknowledged;
+    int deadLetters;
+    int resets;
+
+    private final Bug bug;
+    private final boolean ordered;
+    private final Map<MessageLocation, List<History>> ranges = new LinkedHashMap<>();
+    private final long[] starts = new long[2];
+    private final Map<Long, Short> epochsByProducer = new HashMap<>();
+
+    ShareSimulation(long seed, Bug bug) {
+        this.bug = bug;
+        this.network = new SimulatedNetwork(seed);
+        this.ordered = network.chance(0.7);
+        this.coordinator = new SimulatedCoordinator<>(
+                network,
+                new ShareCoordinator(
+                        new ShareLimits(1, 10, 10, 30, 30, 4, 8, 16),
+                        1,
+                        () -> 1_000_000 + network.nowMillis() + network.random.nextInt(400),
+                        (outcome, count) -> {}),
+                new RuntimeBug<>(
+                        bug == Bug.RESPONDS_BEFORE_COMMIT,
+                        bug == Bug.WRITES_DEAD_LETTERS_BEFORE_COMMIT,
+                        bug == Bug.FORGETS_EFFECTS_IN_FAILOVER,
+                        false,
+                        record -> isOmitted(record.value()),
+                        record -> bug == Bug.OMITS_MESSAGES_FROM_CHECKPOINTS
+                                && record.value().hasMessages()),
+                this::perform,
+                record -> record.value().getReset().getCursorsList().forEach(this::onReset));
+    }
+
+    private boolean isOmitted(StoredShareRecord record) {
+        Status status = record.getTransition().getDelivery().getStatus();
+        return (bug == Bug.DOES_NOT_STORE_LEASES && status == Status.LEASED)
+                || (bug == Bug.DOES_NOT_STORE_ACKNOWLEDGEMENTS && status == Status.FINISHED)
+                || (bug == Bug.DOES_NOT_STORE_RESETS && record.hasReset())
+                || (bug == Bug.DOES_NOT_STORE_WRITE_NUMBERS && record.hasGroup());
+    }
+
+    /** With resets, the consumers send no heartbeats, so the group is empty whenever it has no leases. */
+    void run(boolean withResets) {
+        StoredShareGroup.Builder group = StoredShareGroup.newBuilder()
+                .putOverrides("ordering", ordered ? "key" : "none")
+                .putOverrides("lease.ms", String.valueOf(LEASE_MILLIS))
+                .putOverrides("max.retries", String.valueOf(RETRIES))
+                .putOverrides("retry.backoff.ms", "20");
+        List<StoredShareRecord.Builder> initial =
+                new ArrayList<>(List.of(StoredShareRecord.newBuilder().setGroup(group)));
+        if (withResets) {
+            for (int i = 0; i < starts.length; i++) {
+                initial.add(StoredShareRecord.newBuilder()
+                        .setCursor(StoredCursor.newBuilder().setTopicId(TOPIC).setPartition(i)));
+            }
+            network.faultEvery(150, this::reset);
+        }
+        coordinator.start(
+                initial.stream().map(it -> new ShareRecord(GROUP, it.build())).toList(), 800);
+        network.faultEvery(40, this::produce);
+        for (String member : List.of("a", "b", "c")) {
+            var topics = List.of(new ShareCommand.SubscribedTopic("t", TOPIC, starts.length));
+            if (!withResets) {
+                network.every(
+                        500,
+                        () -> coordinator.handle(
+                                new ShareCommand.Heartbeat(GROUP, member, "", topics, ""), reply -> {}));
+            }
+            acquire(member);
+        }
+        network.runFor(8_000);
+        network.heal();
+        network.runFor(20_000);
+        ranges.values()
+                .forEach(log -> log.forEach(message -> check(
+                        message.processed || message.deadLettered || (message.skipped && !message.failed),
+                        message,
+                        "was lost")));
+        var described = (ShareReply.Described) coordinator.inspect(new ShareCommand.Describe(GROUP));
+        if (described.partitions().stream().anyMatch(partition -> partition.tracked() > 0)) {
+            throw new Violation("the group is stuck: " + described.partitions());
+        }
+    }
+
+    private void produce() {
+        int key = 1 + network.random.nextInt(8);
+        List<History> log = logOf(new PartitionKey(TOPIC, key % 2), starts[key % 2]);
+        log.add(new History(
+                new MessageLocation(new PartitionKey(TOPIC, key % 2), starts[key % 2] + log.size()),
+                key,
+                network.chance(0.15)));
+    }
+
+    private void reset() {
+        long offset = (long) RANGE * network.random.nextInt(Integer.MAX_VALUE);
+        var start = new ShareCommand.StartOffsets(
+                new ShareCommand.SubscribedTopic("t", TOPIC, starts.length),
+                Map.of(network.random.nextInt(starts.length), offset));
+        coordinator.handle(
+                new ShareCommand.Reset(GROUP, List.of(start), List.of(), Optional.empty(), false), reply -> {});
+    }
+
+    private void onReset(StoredCursor cursor) {
+        for (History message : logOf(new PartitionKey(TOPIC, cursor.getPartition()), starts[cursor.getPartition()])) {
+            message.skipped = true;
+            close(message);
+        }
+        starts[cursor.getPartition()] = cursor.getPosition();
+        resets++;
+    }
+
+    private void acquire(String member) {
+        long sentMillis = network.nowMillis();
+        long session = network.random.nextLong();
+        boolean disconnects = network.fault(0.05);
+        var command = new ShareCommand.Acquire(GROUP, member, Set.of(TOPIC), Set.of(), 3, 1_000, session);
+        network.<ShareReply>call(
+                SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command, respond), reply -> {
+                    if (disconnects) { // This must not release the leases of the member's later sessions.
+                        network.within(
+                                100,
+                                () -> coordinator.handle(
+                                        new ShareCommand.EndSession(GROUP, member, session, true), done -> {}));
+                    } else if (reply.orElse(null) instanceof ShareReply.Acquired acquired) {
+                        acquired.leases().forEach(lease -> onDelivery(member, lease, sentMillis));
+                    }
+                    network.within(30, () -> acquire(member));
+                });
+    }
+
+    private void onDelivery(String member, ShareReply.Lease lease, long requestedMillis) {
+        History message = historyOf(lease.location());
+        int count = lease.deliveryCount();
+        check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
+        check(message.deliveryCounts.add(count) && count <= RETRIES + 1, message, "has a wrong delivery count");
+        if (count > message.latestCount) {
+            check(network.nowMillis() >= message.heldUntilMillis, message, "has two holders");
+            message.latestCount = count;
+            message.heldUntilMillis = requestedMillis + LEASE_MILLIS;
+        }
+        for (History earlier : logOf(
+                        lease.location().partition(), lease.location().offset())
+                .subList(0, (int) (lease.location().offset() % RANGE))) {
+            if (ordered && earlier.key == message.key) {
+                check(earlier.processed || earlier.deadLettered, message, "overtook an earlier message of its key");
+                close(earlier);
+            }
+        }
+        if (!network.fault(0.03)) {
+            network.within(network.fault(0.05) ? 3 * LEASE_MILLIS : 30, () -> settle(member, message, count));
+        }
+    }
+
+    private void settle(String member, History message, int count) {
+        boolean succeeds = !message.poison && network.chance(0.9);
+        Action action = succeeds ? Action.ACKNOWLEDGE : network.chance(0.2) ? Action.REJECT : Action.RELEASE;
+        message.processed |= succeeds;
+        message.heldUntilMillis = count == message.latestCount ? 0 : message.heldUntilMillis;
+        var command = new ShareCommand.Settle(
+                GROUP,
+                member,
+                List.of(new ShareCommand.LeaseAction(
+                        message.location.partition(), List.of(message.location.offset()), action, count, -1, "")),
+                !succeeds && member.equals("a"));
+        network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
+            if (succeeds && ((ShareReply.Settled) reply).notLeased().get(0).isEmpty()) {
+                check(!message.deadLettered, message, "was acknowledged as a dead letter");
+                check(count == message.latestCount, message, "was acknowledged with an expired lease");
+                message.acknowledged = true;
+                acknowledged++;
+                close(message);
+            }
+        });
+    }
+
+    private void perform(Effect effect, Consumer<ShareCommand> done) {
+        if (effect instanceof ShareEffect.Scan scan) {
+            long startMillis = network.nowMillis();
+            network.<ShareCommand>callUntilDone(
+                    respond -> {
+                        ShareCommand.Scanned result = read(scan);
+                        if (result.nextOffset() > scan.offset()
+                                || network.nowMillis() > startMillis + scan.waitMillis()) {
+                            respond.accept(result);
+                        }
+                    },
+                    done);
+        } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
+            write.messages().forEach(it -> historyOf(it.location()).failed = true);
+            network.<ShareCommand>callUntilDone(respond -> respond.accept(attempt(write)), done);
+        }
+    }
+
+    private ShareCommand.Scanned read(ShareEffect.Scan scan) {
+        long from = Math.max(0, scan.offset());
+        var found = logOf(scan.partition(), from).stream()
+                .skip(from % RANGE)
+                .limit(scan.offset() < 0 ? 0 : scan.recordsMax())
+                .map(it -> new ShareCommand.ScannedMessage(it.location, bug == Bug.IGNORES_KEYS ? 0 : it.key, 0, 10))
+                .toList();
+        return new ShareCommand.Scanned(GROUP, scan.id(), found, from + found.size(), 0);
+    }
+
+    /** A write with an unwritable message always fails, whether or not it has appended the others. */
+    private ShareCommand attempt(ShareEffect.WriteDeadLetters write) {
+        boolean fails = network.fault(0.2);
+        for (int i = 0; i < write.recordCount(); i++) {
+            int index = i;
+            History message = historyOf(write.messages().get(i).location());
+            if (isUnwritable(message)) {
+                fails = true;
+                network.within(1_500, () -> {
+                    message.processed = true;
+                    coordinator.skip(write, index);
+                });
+            }
+        }
+        if (!fails) {
+            return append(write);
+        } else if (network.chance(0.1)) {
+            append(write);
+        }
+        return new ShareCommand.DeadLettersFailed(
+                GROUP, write.id(), network.pick(List.of(ShareCommand.FailureScope.values())));
+    }
+
+    private static boolean isUnwritable(History message) {
+        return message.location.offset() % 8 == 0;
+    }
+
+    /** Models the partition, which ignores a write unless its epoch is higher than all earlier ones of its producer. */
+    private ShareCommand append(ShareEffect.WriteDeadLetters write) {
+        long producer = bug == Bug.OVERTAKES_WITH_THE_SAME_PRODUCER_ID
+                ? 0
+                : write.write().producerId();
+        if (write.write().epoch() > epochsByProducer.getOrDefault(producer, (short) -1)) {
+            epochsByProducer.put(producer, write.write().epoch());
+            for (ShareEffect.FailedMessage failed : write.messages()) {
+                History message = historyOf(failed.location());
+                if (isUnwritable(message)) {
+                    continue;
+                }
+                check(
+                        !message.deadLettered && !message.acknowledged,
+                        message,
+                        "became a dead letter after it was finished");
+                message.deadLettered = true;
+                deadLetters++;
+                close(message);
+            }
+        }
+        return new ShareCommand.DeadLettersWritten(GROUP, write.id(), Set.of());
+    }
+
+    private void close(History message) {
+        message.closedAtMillis = Math.min(message.closedAtMillis, network.nowMillis());
+    }
+
+    private List<History> logOf(PartitionKey partition, long offset) {
+        return ranges.computeIfAbsent(new MessageLocation(partition, offset / RANGE), range -> new ArrayList<>());
+    }
+
+    private History historyOf(MessageLocation location) {
+        return logOf(location.partition(), location.offset()).get((int) (location.offset() % RANGE));
+    }
+
+    private static void check(boolean condition, History message, String problem) {
+        if (!condition) {
+            throw new Violation(message.location + " " + problem);
+        }
+    }
+}

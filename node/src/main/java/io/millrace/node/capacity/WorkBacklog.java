@@ -1,0 +1,61 @@
+package io.millrace.node.capacity;
+
+import io.millrace.node.error.ApiError;
+import io.millrace.partition.dispatch.Tenant;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/**
+ * The limit on the work that waits for a pool of threads. Each tenant has a fair share, which it may exceed by one task,
+ * so that a task of any size can start. Thread-safe.
+ */
+public final class WorkBacklog {
+    private final Capacity capacity;
+    private final long limit;
+
+    /** @param name the metric label */
+    public WorkBacklog(String name, long limit) {
+        this.capacity = new Capacity(name, limit);
+        this.limit = limit;
+    }
+
+    /** Counts a task, unless its tenant has used up its share. */
+    public synchronized boolean tryAdd(Tenant tenant, long amount) {
+        boolean allowed = capacity.available(ownerOf(tenant)) > 0;
+        if (allowed) {
+            capacity.add(ownerOf(tenant), amount);
+        }
+        return allowed;
+    }
+
+    public void remove(Tenant tenant, long amount) {
+        capacity.add(ownerOf(tenant), -amount);
+    }
+
+    /** Counts an operation of the current tenant until it completes. Above the share, it fails without starting. */
+    public <T> CompletionStage<T> track(long amount, ApiError full, Supplier<CompletionStage<T>> operation) {
+        Tenant tenant = Tenant.current();
+        if (!tryAdd(tenant, amount)) {
+            return CompletableFuture.failedFuture(full.asException());
+        }
+        try {
+            return operation.get().whenComplete((result, thrown) -> remove(tenant, amount));
+        } catch (RuntimeException e) {
+            remove(tenant, amount);
+            throw e;
+        }
+    }
+
+    public long limit() {
+        return limit;
+    }
+
+    public CapacityUsage usage() {
+        return capacity.usage();
+    }
+
+    private static Owner ownerOf(Tenant tenant) {
+        return new Owner(tenant.name(), false);
+    }
+}

@@ -1,0 +1,85 @@
+package io.millrace.node.cluster.controller;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.javadsl.AskPattern;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
+import io.millrace.partition.replica.api.TransferFailure;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+
+/** A client that sends leadership transfer and leader rebalance requests to the active controller. */
+public final class LeaderTransferClient {
+    private final ActorSystem<?> system;
+    private final ActorRef<ControllerCommand> controller;
+
+    public LeaderTransferClient(ActorSystem<?> system, ActorRef<ControllerCommand> controller) {
+        this.system = system;
+        this.controller = controller;
+    }
+
+    /**
+     * Transfers a partition's leadership. Completes when the given broker is the leader, or fails with an
+     * {@link ApiException}.
+     */
+    public CompletionStage<Void> transfer(String topic, int partition, int broker, Duration timeout) {
+        return ask(
+                        replyTo -> new ControllerCommand.TransferLeader(topic, partition, broker, replyTo),
+                        timeout,
+                        new ApiError.OutcomeUnknown(
+                                topic, OptionalInt.of(partition), "the controller did not respond in time"))
+                .thenAccept(reply -> {
+                    if (!(reply instanceof ControllerReply.LeaderTransferred)) {
+                        throw toApiError(reply).asException();
+                    }
+                });
+    }
+
+    /**
+     * Rebalances the leaders. Returns the transfers that were started, or would be in a dry run, or fails with an
+     * {@link ApiException}.
+     */
+    public CompletionStage<ControllerReply.LeadersPlanned> rebalance(boolean dryRun, Duration timeout) {
+        return ask(
+                        replyTo -> new ControllerCommand.RebalanceLeaders(dryRun, replyTo),
+                        timeout,
+                        new ApiError.ControllerUnavailable("the controller is not responding"))
+                .thenApply(reply -> {
+                    if (reply instanceof ControllerReply.LeadersPlanned planned) {
+                        return planned;
+                    }
+                    throw toApiError(reply).asException();
+                });
+    }
+
+    private CompletionStage<ControllerReply> ask(
+            Function<ActorRef<ControllerReply>, ControllerCommand> request, Duration timeout, ApiError timeoutError) {
+        return AskPattern.<ControllerCommand, ControllerReply>ask(
+                        controller, request::apply, timeout, system.scheduler())
+                .handle((reply, thrown) -> {
+                    if (thrown != null) {
+                        throw timeoutError.asException();
+                    }
+                    return reply;
+                });
+    }
+
+    private static ApiError toApiError(ControllerReply reply) {
+        if (reply instanceof ControllerReply.LeaderNotTransferred r && r.reason() == TransferFailure.NO_LEADER) {
+            return new ApiError.NoLeader(r.topic(), r.partition(), OptionalInt.empty(), Optional.empty());
+        } else if (reply instanceof ControllerReply.LeaderNotTransferred r
+                && r.reason() == TransferFailure.NO_RESPONSE) {
+            return new ApiError.OutcomeUnknown(
+                    r.topic(), OptionalInt.of(r.partition()), r.reason().text());
+        } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
+            return new ApiError.LeaderNotTransferred(r.topic(), r.partition(), r.brokerId(), r.reason());
+        }
+        return ControllerClient.toApiError(ControllerClient.NO_TOPIC, reply);
+    }
+}

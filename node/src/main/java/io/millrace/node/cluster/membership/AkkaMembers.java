@@ -1,0 +1,122 @@
+package io.millrace.node.cluster.membership;
+
+import akka.actor.AddressFromURIString;
+import akka.actor.typed.ActorSystem;
+import akka.cluster.Cluster;
+import akka.cluster.Member;
+import akka.cluster.MemberStatus;
+import akka.cluster.Reachability;
+import akka.cluster.UniqueAddress;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.node.cluster.membership.MemberState.Phase;
+import io.millrace.node.cluster.membership.MembershipRules.Incarnation;
+import io.millrace.partition.hosting.BrokerRole;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * The adapter between {@link MembershipRules} and Akka Cluster. A member's roles name its broker id and its boot id.
+ * Confined to the {@link MembershipManager} actor.
+ */
+public final class AkkaMembers {
+    private static final String BOOT_ROLE = "boot-";
+    private static final String ROLES = "akka.cluster.roles";
+
+    private final Cluster cluster;
+    private final Map<Incarnation, Member> others = new LinkedHashMap<>();
+
+    /** Akka downs by address, so a repeated command could hit the broker's next run. */
+    private final Set<Incarnation> downed = new HashSet<>();
+
+    private boolean hasJoined;
+
+    AkkaMembers(ActorSystem<?> system) {
+        this.cluster = Cluster.get(system);
+    }
+
+    /** Returns the actor system's configuration with the role that names this run of the broker. */
+    public static Config withBootId(Config akka, long bootId) {
+        List<String> roles = new ArrayList<>(akka.getStringList(ROLES));
+        roles.add(BOOT_ROLE + HexFormat.of().toHexDigits(bootId));
+        return ConfigFactory.parseMap(Map.of(ROLES, roles)).withFallback(akka);
+    }
+
+    Phase phase() {
+        MemberStatus status = cluster.selfMember().status();
+        hasJoined |= !status.equals(MemberStatus.removed());
+        if (status.equals(MemberStatus.up())) {
+            return Phase.UP;
+        } else if (status.equals(MemberStatus.joining())) {
+            return Phase.JOINING;
+        }
+        return hasJoined ? Phase.LEAVING : Phase.NOT_JOINED;
+    }
+
+    /** Reads the other members. The methods below refer to this result. */
+    List<Incarnation> refresh() {
+        Map<UniqueAddress, Incarnation> known = new HashMap<>();
+        others.forEach((id, member) -> known.put(member.uniqueAddress(), id));
+        others.clear();
+        for (Member member : cluster.state().getMembers()) {
+            if (!member.uniqueAddress().equals(cluster.selfUniqueAddress())) {
+                others.put(known.computeIfAbsent(member.uniqueAddress(), unused -> incarnationOf(member)), member);
+            }
+        }
+        downed.retainAll(others.keySet());
+        return List.copyOf(others.keySet());
+    }
+
+    /** A member without the roles is not a broker. It matches no live peer, so it is downed like a silent one. */
+    private static Incarnation incarnationOf(Member member) {
+        long bootId = member.getRoles().stream()
+                .filter(role -> role.matches(BOOT_ROLE + "[0-9a-f]{16}"))
+                .map(role -> HexFormat.fromHexDigitsToLong(role.substring(BOOT_ROLE.length())))
+                .findFirst()
+                .orElse(member.uniqueAddress().longUid());
+        return new Incarnation(BrokerRole.brokerIn(member.getRoles()).orElse(-1), bootId);
+    }
+
+    Set<Incarnation> quarantined() {
+        return others.entrySet().stream()
+                .filter(other -> ownObservationOf(other.getValue()).equals(Reachability.Terminated$.MODULE$))
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toSet());
+    }
+
+    void join(String address) {
+        cluster.join(AddressFromURIString.parse(address));
+    }
+
+    /**
+     * Applies a plan. A member that receives gossip in which it is Down stops its shards. Akka does not gossip to members
+     * that it cannot reach itself, so nothing is downed until it has recorded that for all of them.
+     */
+    void apply(MembershipRules.Plan plan) {
+        others.forEach((id, member) -> PeerFailureDetector.report(
+                cluster.failureDetector(),
+                member.address(),
+                !plan.unreachable().contains(id) && !member.status().equals(MemberStatus.down())));
+        Map<Incarnation, Member> down = new HashMap<>(others);
+        down.keySet().retainAll(plan.down());
+        if (down.values().stream().map(this::ownObservationOf).noneMatch(Reachability.Reachable$.MODULE$::equals)) {
+            down.forEach((id, member) -> {
+                if (downed.add(id) && !member.status().equals(MemberStatus.down())) {
+                    cluster.down(member.address());
+                }
+            });
+        }
+    }
+
+    /** Akka's public API reports only what any member has observed. */
+    private Reachability.ReachabilityStatus ownObservationOf(Member member) {
+        return cluster.readView().reachability().status(cluster.selfUniqueAddress(), member.uniqueAddress());
+    }
+}

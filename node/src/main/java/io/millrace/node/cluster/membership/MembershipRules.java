@@ -1,0 +1,337 @@
+package io.millrace.node.cluster.membership;
+
+import io.millrace.controller.metadata.MemberDecisions;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.node.cluster.membership.MemberState.Phase;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rules by which one broker joins the Akka cluster, proposes to down members, and carries out what the metadata group
+ * has committed (decision 061). Pure, and not thread-safe.
+ *
+ * <pre>
+ *  observation                                               action
+ *  a silent member blocks a join, a leave or the controller  propose to down it
+ *  no member is alive, or no single controller emerges       propose a new generation
+ *  this broker was downed, or cannot join in time            detach, and keep serving
+ *  this broker is detached, and all brokers are settled      restart, in order to rejoin
+ * </pre>
+ */
+final class MembershipRules {
+    /** Links return one by one after a network fault, so a majority must last this long before it judges the rest. */
+    private static final long MAJORITY_MILLIS = 500;
+
+    /** How long the controller may be silent while no request waits for it. */
+    private static final long IDLE_CONTROLLER_MILLIS = 10_000;
+
+    /** How long Akka may take for a join, or to start the controller, before the rules work around it. */
+    private static final long STUCK_MILLIS = 20_000;
+
+    /** The time for a join while a broker or link is down, when partitions may need this broker for their majority. */
+    private static final long URGENT_JOIN_MILLIS = 5_000;
+
+    /** A member that is silent for this long is downed even if it blocks nothing. */
+    private static final long GONE_MILLIS = 600_000;
+
+    /** One run of a broker. */
+    record Incarnation(int brokerId, long bootId) {}
+
+    /** @param direct whether this broker has a working link to it; Akka's own messages are not relayed */
+    record LiveBroker(Incarnation id, MemberState state, boolean direct) {}
+
+    /**
+     * What the local metadata replica knows.
+     *
+     * @param isRedundant whether every Raft group on this broker has a majority without it; may be slow
+     */
+    record Metadata(
+            MemberDecisions decisions, Set<Integer> voters, Set<Integer> registered, BooleanSupplier isRedundant) {}
+
+    /**
+     * The input of one step.
+     *
+     * @param live the live brokers in id order, including this one
+     * @param members the other members in this broker's view of its Akka cluster
+     * @param quarantined the members with which Akka on this broker has permanently stopped communicating
+     */
+    record Observation(
+            Metadata metadata, List<LiveBroker> live, List<Incarnation> members, Set<Incarnation> quarantined) {}
+
+    /**
+     * The output of one step. Each action is repeated in later plans until it has had its effect.
+     *
+     * @param unreachable the members that Akka must consider unreachable
+     * @param down the members to down, once Akka considers them unreachable and therefore does not notify them
+     * @param join the broker whose Akka cluster to join; this broker to start one
+     */
+    record Plan(
+            List<Incarnation> unreachable,
+            List<Incarnation> down,
+            Optional<LiveBroker> join,
+            Optional<MetadataCommand.MemberChange> proposal,
+            boolean restart) {}
+
+    private enum Condition {
+        MAJORITY,
+        JOINING,
+        QUARANTINE,
+        NO_MEMBER,
+        NO_CONTROLLER,
+        SETTLED
+    }
+
+    private final Incarnation self;
+    private final long graceMillis;
+    private final long rejoinDelayMillis;
+    private final RejoinPolicy rejoinPolicy;
+    private final Map<Condition, Long> sinceMillis = new EnumMap<>(Condition.class);
+    private final Map<Incarnation, Long> unreachableSinceMillis = new HashMap<>();
+
+    private long nowMillis;
+    private MemberDecisions decisions = MemberDecisions.NONE;
+    private long generation = MemberState.NONE;
+
+    /** The last generation in which this broker was Up, or 0. */
+    private long upGeneration;
+
+    /** The member that this broker last asked to admit it. */
+    private @Nullable Incarnation sponsor;
+
+    /** @param graceMillis how long a member must have been unreachable before it is downed */
+    MembershipRules(Incarnation self, long graceMillis, long rejoinDelayMillis, RejoinPolicy rejoinPolicy) {
+        this.self = self;
+        this.graceMillis = graceMillis;
+        this.rejoinDelayMillis = rejoinDelayMillis;
+        this.rejoinPolicy = rejoinPolicy;
+    }
+
+    /** Returns the value for this broker's {@link MemberState#generation}. */
+    long generation() {
+        return generation;
+    }
+
+    /** Returns whether this broker is detached, and is not about to start a generation. */
+    boolean isDetached() {
+        return generation == MemberState.DETACHED && !mustSeed();
+    }
+
+    /** Returns the live brokers that host a controller for the current generation. Normally there is one. */
+    List<LiveBroker> controllers(Observation seen) {
+        return upMembers(seen).filter(broker -> broker.state.hostsController()).toList();
+    }
+
+    /** Decides what to do. Call it several times per second, once the metadata has caught up. */
+    Plan step(long stepMillis, Observation seen) {
+        nowMillis = stepMillis;
+        if (!decisions.equals(seen.metadata.decisions)) {
+            decisions = seen.metadata.decisions;
+            sinceMillis.remove(Condition.NO_CONTROLLER);
+        }
+        LiveBroker own = find(seen, self).orElseThrow();
+        updateGeneration(seen, own.state.phase());
+        Optional<LiveBroker> join = own.state.phase() == Phase.NOT_JOINED ? chooseSponsor(seen, own) : Optional.empty();
+
+        boolean detached = generation == MemberState.DETACHED;
+        List<Incarnation> unreachable = seen.members.stream()
+                .filter(member ->
+                        detached || find(seen, member).filter(this::belongs).isEmpty())
+                .toList();
+        unreachableSinceMillis.keySet().retainAll(unreachable);
+        unreachable.forEach(member -> unreachableSinceMillis.putIfAbsent(member, nowMillis));
+        List<Incarnation> down = unreachable.stream()
+                .filter(member -> detached || decisions.isDowned(member.bootId))
+                .toList();
+
+        long liveVoters = seen.live.stream()
+                .filter(broker -> seen.metadata.voters.contains(broker.id.brokerId))
+                .count();
+        boolean hasMajority = hasHeld(
+                Condition.MAJORITY,
+                liveVoters > seen.metadata.voters.size() / 2,
+                areAllAlive(seen) ? 0 : MAJORITY_MILLIS);
+        Optional<MetadataCommand.MemberChange> proposal = proposeGeneration(seen, hasMajority)
+                .or(() -> hasMajority && !detached ? proposeDowning(seen, unreachable) : Optional.empty());
+        return new Plan(unreachable, down, join, proposal, mayRestart(seen));
+    }
+
+    // This broker's own membership
+
+    private void updateGeneration(Observation seen, Phase phase) {
+        if (generation == MemberState.DETACHED) {
+            if (mustSeed() && phase == Phase.UP && seen.members.isEmpty()) {
+                generation = decisions.generation();
+            }
+        } else if (mustSeed() || !belongs(self, generation) || hasJoinFailed(seen, phase) || isQuarantining(seen)) {
+            generation = MemberState.DETACHED;
+        }
+        if (generation > 0 && phase == Phase.UP) {
+            upGeneration = generation;
+        }
+    }
+
+    private boolean mustSeed() {
+        return decisions.seedBootId() == self.bootId && upGeneration < decisions.generation();
+    }
+
+    /** A sponsor that fails may not have gossiped the join, and the other members then ignore this broker forever. */
+    private boolean hasJoinFailed(Observation seen, Phase phase) {
+        boolean sponsorLost = phase == Phase.JOINING && upMembers(seen).noneMatch(member -> member.id.equals(sponsor));
+        boolean urgent = seen.metadata.registered.contains(self.brokerId)
+                && !(areAllAlive(seen) && seen.live.stream().allMatch(LiveBroker::direct));
+        boolean joining = phase == Phase.NOT_JOINED || phase == Phase.JOINING;
+        return hasHeld(Condition.JOINING, joining, urgent ? URGENT_JOIN_MILLIS : STUCK_MILLIS) || sponsorLost;
+    }
+
+    /** Akka never converges while one member has quarantined another. */
+    private boolean isQuarantining(Observation seen) {
+        return hasHeld(
+                Condition.QUARANTINE,
+                upMembers(seen).anyMatch(member -> seen.quarantined.contains(member.id)),
+                graceMillis);
+    }
+
+    private Optional<LiveBroker> chooseSponsor(Observation seen, LiveBroker own) {
+        if (generation == MemberState.DETACHED) {
+            return Optional.of(own);
+        }
+        Optional<LiveBroker> chosen = upMembers(seen)
+                .filter(LiveBroker::direct)
+                .min(Comparator.comparing(member -> !member.id.equals(sponsor)));
+        chosen.ifPresent(member -> {
+            sponsor = member.id;
+            generation = decisions.generation();
+        });
+        return chosen;
+    }
+
+    /** Detached brokers wait for different times, and the first one to restart resets the wait of the others. */
+    private boolean mayRestart(Observation seen) {
+        boolean allowed =
+                rejoinPolicy == RejoinPolicy.ALWAYS || (rejoinPolicy == RejoinPolicy.AFTER_JOINING && upGeneration > 0);
+        boolean settled = allowed
+                && isDetached()
+                && areAllAlive(seen)
+                && controllers(seen).size() == 1
+                && seen.live.stream().allMatch(broker -> broker.state.phase() == Phase.UP && broker.state.settled());
+        long turn = seen.live.stream()
+                .filter(broker -> !belongs(broker) && broker.id.brokerId <= self.brokerId)
+                .count();
+        if (!hasHeld(Condition.SETTLED, settled, turn * rejoinDelayMillis)) {
+            return false;
+        }
+        sinceMillis.remove(Condition.SETTLED);
+        return seen.metadata.isRedundant.getAsBoolean();
+    }
+
+    // Proposals
+
+    private Optional<MetadataCommand.MemberChange> proposeDowning(Observation seen, List<Incarnation> unreachable) {
+        long waitMillis = downAfterMillis(seen);
+        List<Long> bootIds = unreachable.stream()
+                .filter(member -> !decisions.isDowned(member.bootId))
+                .filter(member -> nowMillis - unreachableSinceMillis.getOrDefault(member, nowMillis)
+                        >= replacedAfterMillis(seen, member).orElse(waitMillis))
+                .map(Incarnation::bootId)
+                .toList();
+        return bootIds.isEmpty()
+                ? Optional.empty()
+                : Optional.of(new MetadataCommand.DownMembers(generation, self.bootId, bootIds));
+    }
+
+    /**
+     * Returns the wait for a member whose broker is alive: it has detached itself, or a restart has replaced it. Akka can
+     * also learn of a new run first. The run that seems alive is then the old one, until the peer timeout.
+     */
+    private Optional<Long> replacedAfterMillis(Observation seen, Incarnation member) {
+        return seen.live.stream()
+                .filter(broker -> broker.id.brokerId == member.brokerId)
+                .findFirst()
+                .map(broker -> broker.id.equals(member)
+                                || broker.state.generation() == MemberState.NONE
+                                || broker.state.phase() == Phase.NOT_JOINED
+                        ? 0
+                        : 2 * graceMillis);
+    }
+
+    /** Every change of Akka's membership waits for all members, so every silent member blocks it. */
+    private long downAfterMillis(Observation seen) {
+        if (seen.live.stream().anyMatch(broker -> belongs(broker) && broker.state.phase() != Phase.UP)) {
+            return graceMillis;
+        } else if (!controllers(seen).isEmpty()) {
+            return GONE_MILLIS;
+        }
+        return seen.live.stream().anyMatch(broker -> broker.state.needsController())
+                ? graceMillis
+                : Math.max(graceMillis, IDLE_CONTROLLER_MILLIS);
+    }
+
+    /** Avoids the seed of the failed generation, and prefers a broker that has joined nothing yet. */
+    private Optional<MetadataCommand.MemberChange> proposeGeneration(Observation seen, boolean hasMajority) {
+        boolean seedIsStarting = !decisions.isDowned(decisions.seedBootId())
+                && seen.live.stream()
+                        .anyMatch(broker -> broker.id.bootId == decisions.seedBootId()
+                                && broker.state.generation() != decisions.generation());
+        boolean noMember = hasHeld(
+                Condition.NO_MEMBER,
+                hasMajority && !seedIsStarting && upMembers(seen).findAny().isEmpty(),
+                areAllAlive(seen) ? 0 : graceMillis);
+        boolean stuck = hasHeld(
+                Condition.NO_CONTROLLER, hasMajority && controllers(seen).size() != 1, STUCK_MILLIS + graceMillis);
+        if (!noMember && !stuck) {
+            return Optional.empty();
+        }
+        return seen.live.stream()
+                .filter(broker -> broker.state.phase() != Phase.BOOTING && broker.state.phase() != Phase.LEAVING)
+                .min(Comparator.comparing((LiveBroker broker) -> broker.id.bootId == decisions.seedBootId())
+                        .thenComparing(broker -> broker.state.phase()))
+                .map(seed -> new MetadataCommand.StartGeneration(decisions.generation(), seed.id.bootId));
+    }
+
+    // Queries
+
+    /** Returns whether a broker is a member of the current generation, or can still become one. */
+    private boolean belongs(LiveBroker broker) {
+        return belongs(broker.id, generationOf(broker));
+    }
+
+    private boolean belongs(Incarnation id, long joined) {
+        return (joined == MemberState.NONE || joined == decisions.generation()) && !decisions.isDowned(id.bootId);
+    }
+
+    private long generationOf(LiveBroker broker) {
+        return broker.id.equals(self) ? generation : broker.state.generation();
+    }
+
+    private Stream<LiveBroker> upMembers(Observation seen) {
+        return seen.live.stream().filter(broker -> belongs(broker) && broker.state.phase() == Phase.UP);
+    }
+
+    private static Optional<LiveBroker> find(Observation seen, Incarnation id) {
+        return seen.live.stream().filter(broker -> broker.id.equals(id)).findFirst();
+    }
+
+    private static boolean isAlive(Observation seen, int brokerId) {
+        return seen.live.stream().anyMatch(broker -> broker.id.brokerId == brokerId);
+    }
+
+    private static boolean areAllAlive(Observation seen) {
+        return seen.metadata.registered.stream().allMatch(brokerId -> isAlive(seen, brokerId));
+    }
+
+    /** Records whether a condition holds, and returns whether it has held without interruption for this long. */
+    private boolean hasHeld(Condition condition, boolean holds, long millis) {
+        if (!holds) {
+            sinceMillis.remove(condition);
+        }
+        return holds && nowMillis - sinceMillis.computeIfAbsent(condition, first -> nowMillis) >= millis;
+    }
+}

@@ -1,0 +1,38 @@
+package io.millrace.node.error;
+
+import io.millrace.partition.net.ClientText;
+import java.util.concurrent.CompletionException;
+
+/**
+ * An exception that carries an {@link ApiError} through futures and streams. It has no stack trace, because API errors
+ * are expected.
+ */
+public final class ApiException extends RuntimeException {
+    private static final int MESSAGE_LENGTH_MAX = 1_000;
+
+    private final transient ApiError error;
+
+    ApiException(ApiError error) {
+        super(null, null, false, false);
+        this.error = error;
+    }
+
+    /** Built on demand, because an error can list thousands of invalid records. */
+    @Override
+    public String getMessage() {
+        return ClientText.escape(String.valueOf(error), MESSAGE_LENGTH_MAX);
+    }
+
+    public ApiError error() {
+        return error;
+    }
+
+    /** Returns the cause inside any {@code CompletionException} wrappers. */
+    public static Throwable unwrap(Throwable thrown) {
+        Throwable cause = thrown;
+        while (cause instanceof CompletionException && cause.getCause() != null) {
+            cause = cause.getCause();
+        }
+        return cause;
+    }
+}

@@ -1,0 +1,8 @@
+/**
+ * The errors that a client can receive, on any protocol. {@code ApiError} has one type for each of them. This package
+ * depends on no other part of the broker, so that routers and coordinators can return errors too.
+ */
+@NullMarked
+package io.millrace.node.error;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,319 @@
+package io.millrace.node.replicas;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSetting;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataStateMachine;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.routing.PartitionTarget;
+import io.millrace.node.routing.RequestRouter;
+import io.millrace.node.storage.ClusterIdentity;
+import io.millrace.node.storage.DataDirectory;
+import io.millrace.partition.hosting.ReplicaSharding;
+import io.millrace.partition.hosting.ReplicaSupervisor;
+import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftActor;
+import io.millrace.partition.raft.runtime.RaftGroup;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.transport.PeerConnections;
+import io.millrace.partition.raft.transport.PeerMessaging;
+import io.millrace.partition.raft.transport.PeerRoute;
+import io.millrace.partition.raft.transport.RaftMessageCodec;
+import io.millrace.partition.replica.PartitionActor;
+import io.millrace.partition.replica.ReplicaSpec;
+import io.millrace.partition.replica.api.CompactionPolicy;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.SegmentPolicy;
+import io.millrace.protocol.FlushPolicy;
+import io.millrace.protocol.TopicName;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/**
+ * The factory and router for replicas. Local partitions run as sharded entities. The metadata replica is a plain actor,
+ * because the Akka cluster depends on it. Messages for other brokers use the peer connections. Thread-safe.
+ */
+public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas {
+    public static final long GROUPS_SEGMENT_BYTES = 4 << 20;
+
+    /** The largest segment of the scheduler's payloads, which are not replayed. */
+    public static final long PAYLOAD_SEGMENT_BYTES = 64 << 20;
+
+    private static final String SERVICE = "replica";
+    private static final int METADATA_PROPOSALS_MAX = 1_000;
+    /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
+    private static final int METADATA_SEGMENTS = 4;
+
+    private final BrokerSettings settings;
+    private final LiveSettings live;
+    private final DataDirectory directory;
+    private final MetadataView view;
+    private final BrokerLiveness liveness;
+    private final ActorRef<LeaderObserved> observer;
+    private final PeerConnections peers;
+    private final PeerMessaging messaging;
+    private final ActorRef<ReplicaMessage> metadataReplica;
+    private final ReplicaSharding sharding;
+
+    /**
+     * Starts the actors, as children of {@code parent}. No replica runs before it is sent a message.
+     *
+     * @param contextFor creates the replicas' context, which refers to this router
+     */
+    public LocalReplicaHost(
+            ActorContext<?> parent,
+            LiveSettings live,
+            DataDirectory directory,
+            MetadataView view,
+            BrokerLiveness liveness,
+            ActorRef<LeaderObserved> observer,
+            PeerConnections peers,
+            Function<PeerRouter, ReplicaContext> contextFor) {
+        this.settings = live.get();
+        this.live = live;
+        this.directory = directory;
+        this.view = view;
+        this.liveness = liveness;
+        this.observer = observer;
+        this.peers = peers;
+        this.messaging = PeerMessaging.of(parent.getSystem());
+        ReplicaContext context = contextFor.apply(this);
+        this.metadataReplica = parent.spawn(metadataHost(context), "metadata");
+        this.sharding = new ReplicaSharding(parent.getSystem(), settings.brokerId(), id -> behaviorOf(id, context));
+        messaging.registerAll(
+                SERVICE,
+                ReplicaMessage.class,
+                (id, message) -> send(ReplicaId.parse(id).on(settings.brokerId()), message));
+        messaging.onPossibleLoss(brokerId -> metadataReplica.tell(new MetadataReplica.MessagesLost(brokerId)));
+        parent.spawn(ReplicaStarter.create(settings.brokerId(), view, peers, this), "replica-starter");
+    }
+
+    public ActorRef<ReplicaMessage> metadataReplica() {
+        return metadataReplica;
+    }
+
+    /** Returns whether partitions can start on this broker. */
+    public boolean isShardRunning() {
+        return sharding.isRunning();
+    }
+
+    @Override
+    public boolean send(ReplicaId to, ReplicaMessage message) {
+        if (to.brokerId() != settings.brokerId()) {
+            return sendToPeer(to, message);
+        } else if (!to.isMetadata()) {
+            return sharding.send(to, message);
+        }
+        metadataReplica.tell(message);
+        return true;
+    }
+
+    private boolean sendToPeer(ReplicaId to, ReplicaMessage message) {
+        if (message instanceof ReplicaMessage.PeerMessage raft) {
+            return peers.send(to.brokerId(), to.groupKey(), RaftMessageCodec.toBuffers(raft.message()));
+        }
+        PeerRoute route = peers.routes().get(to.brokerId());
+        if (route == null || !(to.isMetadata() || liveness.isAlive(to.brokerId()))) {
+            return false;
+        }
+        messaging.refTo(route.peer(), SERVICE + "/" + to.entityId()).tell(message);
+        return true;
+    }
+
+    /** Sends a command to the local replica, if the setting {@code follower-read} allows it. */
+    @Override
+    public boolean tell(PartitionTarget partition, PartitionCommand command) {
+        ReplicaId id =
+                new ReplicaId(partition.topic(), partition.topicId(), partition.partition(), settings.brokerId());
+        return live.get().followerRead()
+                && view.current()
+                        .topic(partition.topic())
+                        .filter(topic -> topic.id() == partition.topicId() && isAssignedLocally(topic, id))
+                        .isPresent()
+                && send(id, command);
+    }
+
+    @Override
+    public boolean isReachable(int brokerId) {
+        return brokerId == settings.brokerId() || peers.routes().containsKey(brokerId);
+    }
+
+    @Override
+    public OptionalLong bootId(int brokerId) {
+        PeerRoute route = peers.routes().get(brokerId);
+        return route == null
+                ? OptionalLong.empty()
+                : OptionalLong.of(route.peer().bootId());
+    }
+
+    /** Like a shard, it starts the replica on demand. It drops messages until the data directory has a cluster. */
+    private Behavior<ReplicaMessage> metadataHost(ReplicaContext context) {
+        ReplicaId id = MetadataReplica.idOn(settings.brokerId());
+        return Behaviors.receive((host, message) -> {
+            host.getChild("replica")
+                    .map(ActorRef::<ReplicaMessage>unsafeUpcast)
+                    .or(() -> directory
+                            .cluster()
+                            .map(cluster -> host.spawn(metadataBehavior(id, cluster.identity(), context), "replica")))
+                    .ifPresent(replica -> replica.tell(message));
+            return Behaviors.same();
+        });
+    }
+
+    private Optional<Behavior<ReplicaMessage>> behaviorOf(ReplicaId id, ReplicaContext context) {
+        return view.current()
+                .topic(id.topic())
+                .filter(topic -> topic.id() == id.topicId() && isAssignedLocally(topic, id) && isDirectoryRegistered())
+                // Start a sole replica only from current metadata, because it will elect itself.
+                .filter(topic -> view.caughtUp() || otherReplicaCount(topic, id) > 0)
+                .map(topic -> PartitionActor.create(
+                        () -> spec(id, latest(topic)),
+                        () -> live.get().partition(),
+                        contextOf(topic, context),
+                        observer));
+    }
+
+    /**
+     * Returns the latest metadata of the topic, or the argument if the topic was deleted. In that case the replica
+     * stops soon.
+     */
+    private TopicMetadata latest(TopicMetadata topic) {
+        return view.current()
+                .topic(topic.name())
+                .filter(now -> now.id() == topic.id())
+                .orElse(topic);
+    }
+
+    /**
+     * Returns the context for a topic. A coordinator's log gets small segments, so that it can be kept short: each new
+     * coordinator reads all of it.
+     */
+    private static ReplicaContext contextOf(TopicMetadata topic, ReplicaContext context) {
+        long segmentBytesMax =
+                topic.name().equals(TopicName.SCHEDULER_PAYLOADS) ? PAYLOAD_SEGMENT_BYTES : GROUPS_SEGMENT_BYTES;
+        return TopicName.isInternal(topic.name())
+                ? context.withLog(context.log()
+                        .withSegmentBytes(
+                                Math.min(segmentBytesMax, context.log().segmentBytes())))
+                : context;
+    }
+
+    private ReplicaSpec spec(ReplicaId id, TopicMetadata topic) {
+        TopicSettings topicSettings = TopicSettings.of(topic.settings());
+        return new ReplicaSpec(
+                id,
+                topic.bootstrapReplicas(id.partition()),
+                // This also holds for a replica that was reassigned away and back. That is safe, because its journal
+                // still has its hard state.
+                topic.bootstrapReplicas(id.partition()).contains(id.brokerId())
+                        && topic.replicas(id.partition()).contains(id.brokerId())
+                        && topic.createdAt(id.partition()) > directory.registeredAt(),
+                otherReplicaCount(topic, id),
+                // A lost decision could leave a transaction committed in only some of its partitions.
+                topic.hasInternalName() && !topic.name().equals(TopicName.GROUPS)
+                        ? FlushPolicy.COMMIT
+                        : topicSettings.flush(),
+                retention(topicSettings),
+                topic.minInSyncReplicas(id.partition(), topicSettings.minInSyncReplicas()),
+                topicSettings
+                        .deduplication()
+                        .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())),
+                compaction(topicSettings),
+                new SegmentPolicy(topicSettings.segmentBytes(), topicSettings.number(TopicSetting.SEGMENT_MS)));
+    }
+
+    private Retention retention(TopicSettings topic) {
+        Retention defaults = live.get().retention();
+        return topic.hasRetention()
+                ? new Retention(
+                        Math.max(1, topic.retentionMillis().orElse(defaults.maxAgeMillis())),
+                        topic.retentionBytes().orElse(defaults.maxBytes()))
+                : Retention.FOREVER;
+    }
+
+    private static Optional<CompactionPolicy> compaction(TopicSettings topic) {
+        return topic.isCompacted()
+                ? Optional.of(new CompactionPolicy(
+                        topic.number(TopicSetting.DELETE_RETENTION_MS),
+                        topic.number(TopicSetting.MIN_COMPACTION_LAG_MS),
+                        topic.number(TopicSetting.MAX_COMPACTION_LAG_MS),
+                        topic.minCleanableDirtyRatio()))
+                : Optional.empty();
+    }
+
+    private static int otherReplicaCount(TopicMetadata topic, ReplicaId id) {
+        return (int) topic.replicas(id.partition()).stream()
+                .filter(broker -> broker != id.brokerId())
+                .count();
+    }
+
+    /**
+     * Returns whether the data directory is registered, and the metadata does not list a different directory for this
+     * broker.
+     */
+    private boolean isDirectoryRegistered() {
+        return directory.isRegistered()
+                && view.current()
+                        .broker(settings.brokerId())
+                        .filter(registered -> !registered.directoryId().equals(directory.directoryId()))
+                        .isEmpty();
+    }
+
+    private boolean isAssignedLocally(TopicMetadata topic, ReplicaId id) {
+        return id.brokerId() == settings.brokerId()
+                && topic.hasPartition(id.partition())
+                && topic.hasReplicaOn(id.brokerId(), id.partition());
+    }
+
+    private Behavior<ReplicaMessage> metadataBehavior(ReplicaId id, ClusterIdentity identity, ReplicaContext context) {
+        long logBytesMax = settings.cluster().metadataLogBytesMax();
+        ReplicaContext smallSegments = context.withLog(context.log().withSegmentBytes(logBytesMax / METADATA_SEGMENTS));
+        return ReplicaSupervisor.create(
+                context.monotonicMillis(),
+                () -> {}, // the metadata replica is never deleted
+                lifecycle -> MetadataReplica.create(
+                        settings.brokerId(),
+                        identity.initialVoters(),
+                        () -> peers.routes().keySet(),
+                        view,
+                        this,
+                        owner -> RaftActor.create(metadataGroup(id, identity), smallSegments, owner),
+                        METADATA_PROPOSALS_MAX,
+                        logBytesMax));
+    }
+
+    /**
+     * Describes the metadata Raft group. A bootstrap voter may start with an empty log only until it is registered.
+     * After that, an empty log means that data was lost.
+     */
+    private RaftGroup metadataGroup(ReplicaId id, ClusterIdentity identity) {
+        Set<Integer> voters = directory.cluster().orElseThrow().members().voters();
+        return new RaftGroup(
+                id,
+                Membership.ofVoters(
+                        identity.initialVoters().stream().map(NodeId::new).collect(Collectors.toSet())),
+                identity.bootstrapDirectoryIds().contains(directory.directoryId()) && !directory.isRegistered(),
+                voters.size() - (voters.contains(settings.brokerId()) ? 1 : 0),
+                OffsetReader.withoutOffsets(),
+                () -> new MetadataStateMachine(identity.initialVoters()));
+    }
+}

@@ -1,0 +1,382 @@
+package io.millrace.node.replicas;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.Reassignment;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.routing.LeaderDirectory;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionControl;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+
+/**
+ * An actor that keeps the local replicas in line with the metadata, including replicas that are the target of a
+ * reassignment. It sends each replica its target replica set. When a local leader completes a reassignment, this actor
+ * reports it to the controller, and repeats the report until the metadata reflects it (decision 018).
+ *
+ * <p>It acts only on metadata that has caught up. Stale metadata may lack a topic whose records are stored here, or
+ * still contain a deleted one.
+ */
+public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
+    /** The delay before resending. Replicas are unreachable until this broker is Up in the Akka cluster. */
+    private static final Duration RETRY_DELAY = Duration.ofMillis(50);
+
+    private static final Duration RESEND_INTERVAL = Duration.ofSeconds(5);
+
+    /** The delay that batches reassignments which complete at about the same time. */
+    private static final Duration REPORT_DELAY = Duration.ofMillis(50);
+
+    private static final Duration REPORT_RETRY_DELAY = Duration.ofSeconds(1);
+    private static final int REPORT_SIZE_MAX = 500;
+
+    public sealed interface Command {}
+
+    private record Changed(MetadataView.State state) implements Command {}
+
+    private enum Retry implements Command {
+        INSTANCE
+    }
+
+    private record ReassignmentCompleted(PartitionControl.Reassigned replica) implements Command {}
+
+    private enum Report implements Command {
+        INSTANCE
+    }
+
+    private enum Resend implements Command {
+        INSTANCE
+    }
+
+    private enum Reported implements Command {
+        INSTANCE
+    }
+
+    private record CleanupCompleted(int deleted) implements Command {}
+
+    private record CleanupFailed(Throwable cause) implements Command {}
+
+    private final TimerScheduler<Command> timers;
+    private final int brokerId;
+    private final MetadataView view;
+    private final Supplier<Retention> retention;
+    private final PeerRouter replicas;
+    private final ActorRef<LeaderDirectory.Command> directory;
+    private final ActorRef<ControllerCommand> controller;
+    private final ActorRef<PartitionControl.Reassigned> completionAdapter;
+    private final ActorRef<ControllerReply> controllerReplies;
+    private final OrphanedReplicaCleaner cleaner;
+    private final Executor blocking;
+
+    /** The default retention at the last update. */
+    private Retention lastRetention;
+    /** The topics at the last update, by name. */
+    private NavigableMap<String, TopicMetadata> topics = new TreeMap<>();
+
+    private final Set<ReplicaId> assigned = new HashSet<>();
+    /** Assigned replicas that have not been sent {@code Open} yet. */
+    private final Set<ReplicaId> toOpen = new LinkedHashSet<>();
+    /** Target replica sets that have not been sent to the replicas yet. */
+    private final Map<ReplicaId, PartitionControl.Reassign> unsentReassignments = new LinkedHashMap<>();
+    /**
+     * All reassignments in progress, sent or not. They are resent periodically. If a replica is reassigned back to a
+     * broker that is still deleting it, our message is lost with the old actor, and the leader's next message starts
+     * the new one.
+     */
+    private final Map<ReplicaId, PartitionControl.Reassign> activeReassignments = new LinkedHashMap<>();
+    /** Completed reassignments that the controller has not committed yet. */
+    private final Map<ReplicaId, MetadataCommand.PartitionReassigned> completedReassignments = new LinkedHashMap<>();
+
+    /** Running replicas whose topic settings may have changed. */
+    private final Set<ReplicaId> toReconfigure = new LinkedHashSet<>();
+
+    private boolean cleanupRunning;
+
+    /** Set by the first metadata, and by a deletion before the replicas can run. */
+    private boolean cleanupNeeded;
+
+    private boolean caughtUp;
+
+    /**
+     * Creates the behavior.
+     *
+     * @param retention supplies the current default retention, for topics that set none
+     * @param replicaRoot the parent of the replica directories
+     * @param blocking the executor for file deletion
+     */
+    public static Behavior<Command> create(
+            int brokerId,
+            MetadataView view,
+            Supplier<Retention> retention,
+            PeerRouter replicas,
+            ActorRef<LeaderDirectory.Command> directory,
+            ActorRef<ControllerCommand> controller,
+            Path replicaRoot,
+            Executor blocking) {
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> new ReplicaManager(
+                context, timers, brokerId, view, retention, replicas, directory, controller, replicaRoot, blocking)));
+    }
+
+    private ReplicaManager(
+            ActorContext<Command> context,
+            TimerScheduler<Command> timers,
+            int brokerId,
+            MetadataView view,
+            Supplier<Retention> retention,
+            PeerRouter replicas,
+            ActorRef<LeaderDirectory.Command> directory,
+            ActorRef<ControllerCommand> controller,
+            Path replicaRoot,
+            Executor blocking) {
+        super(context);
+        this.timers = timers;
+        this.brokerId = brokerId;
+        this.view = view;
+        this.retention = retention;
+        this.lastRetention = retention.get();
+        this.replicas = replicas;
+        this.directory = directory;
+        this.controller = controller;
+        this.completionAdapter = context.messageAdapter(PartitionControl.Reassigned.class, ReassignmentCompleted::new);
+        this.controllerReplies = context.messageAdapter(ControllerReply.class, reply -> Reported.INSTANCE);
+        this.cleaner = new OrphanedReplicaCleaner(replicaRoot, brokerId);
+        this.blocking = blocking;
+        timers.startTimerWithFixedDelay(Resend.INSTANCE, RESEND_INTERVAL);
+        view.subscribe(context.messageAdapter(MetadataView.State.class, Changed::new));
+    }
+
+    @Override
+    public Receive<Command> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(Changed.class, this::onChanged)
+                .onMessageEquals(Retry.INSTANCE, this::onRetry)
+                .onMessageEquals(Resend.INSTANCE, this::onResend)
+                .onMessage(ReassignmentCompleted.class, this::onReassignmentCompleted)
+                .onMessageEquals(Report.INSTANCE, this::onReport)
+                .onMessageEquals(Reported.INSTANCE, () -> this)
+                .onMessage(CleanupCompleted.class, this::onCleanupCompleted)
+                .onMessage(CleanupFailed.class, this::onCleanupFailed)
+                .build();
+    }
+
+    private Behavior<Command> onChanged(Changed message) {
+        if (!message.state().caughtUp()) {
+            return this;
+        }
+        ClusterMetadata metadata = message.state().metadata();
+        cleanupNeeded |= !caughtUp;
+        caughtUp = true;
+        NavigableMap<String, TopicMetadata> before = topics;
+        topics = metadata.topics();
+        Set<Long> deletedTopicIds = new HashSet<>();
+        for (TopicMetadata topic : before.values()) {
+            TopicMetadata now = topics.get(topic.name());
+            if (now == null || now.id() != topic.id()) {
+                deletedTopicIds.add(topic.id());
+                for (int partition = 0; partition < topic.partitionCount(); partition++) {
+                    delete(replicaOf(topic, partition), "its topic was deleted");
+                }
+            }
+        }
+        if (!deletedTopicIds.isEmpty()) {
+            directory.tell(new LeaderDirectory.RemoveTopics(deletedTopicIds));
+        }
+        for (TopicMetadata topic : topics.values()) {
+            TopicMetadata known = before.get(topic.name());
+            if (!topic.equals(known)) { // cheap, because an unchanged topic is the same object
+                applyTopic(topic, Optional.ofNullable(known).filter(earlier -> earlier.id() == topic.id()));
+            }
+        }
+        if (!retention.get().equals(lastRetention)) {
+            lastRetention = retention.get();
+            assigned.stream().filter(replica -> !toOpen.contains(replica)).forEach(toReconfigure::add);
+        }
+        sendPending();
+        return this;
+    }
+
+    private ReplicaId replicaOf(TopicMetadata topic, int partition) {
+        return new ReplicaId(topic.name(), topic.id(), partition, brokerId);
+    }
+
+    private void applyTopic(TopicMetadata topic, Optional<TopicMetadata> before) {
+        boolean isAltered = before.filter(known -> !known.settings().equals(topic.settings()))
+                .isPresent();
+        for (int partition = 0; partition < topic.partitionCount(); partition++) {
+            ReplicaId replica = replicaOf(topic, partition);
+            Optional<Reassignment> reassignment = topic.reassignment(partition);
+            int number = partition;
+            // The number of replicas caps min.insync.replicas.
+            boolean isResized = before.filter(known -> known.hasPartition(number)
+                            && known.minInSyncReplicas(number, Integer.MAX_VALUE)
+                                    != topic.minInSyncReplicas(number, Integer.MAX_VALUE))
+                    .isPresent();
+            boolean isKnown = assigned.contains(replica)
+                    && before.flatMap(known -> known.reassignment(number)).equals(reassignment);
+            if (!topic.hasReplicaOn(brokerId, partition) && !isAssignedInLatestMetadata(topic, partition)) {
+                delete(replica, "its partition was reassigned to other brokers");
+            } else if (assigned.add(replica)) {
+                toOpen.add(replica);
+            } else if ((isAltered || isResized) && !toOpen.contains(replica)) {
+                toReconfigure.add(replica);
+            }
+            if (topic.hasReplicaOn(brokerId, partition) && reassignment.isPresent() && !isKnown) {
+                PartitionControl.Reassign command = new PartitionControl.Reassign(
+                        reassignment.get().index(), Set.copyOf(topic.targetReplicas(partition)), completionAdapter);
+                unsentReassignments.put(replica, command);
+                activeReassignments.put(replica, command);
+            }
+            if (reassignment.flatMap(Reassignment::target).isEmpty()) {
+                activeReassignments.remove(replica);
+                completedReassignments.remove(replica);
+            }
+        }
+    }
+
+    /**
+     * Checks the latest metadata. The update being processed may be stale, and the leader may already rely on this
+     * replica again.
+     */
+    private boolean isAssignedInLatestMetadata(TopicMetadata topic, int partition) {
+        return view.current()
+                .topic(topic.name())
+                .filter(now -> now.id() == topic.id() && now.hasReplicaOn(brokerId, partition))
+                .isPresent();
+    }
+
+    private void delete(ReplicaId replica, String reason) {
+        toOpen.remove(replica);
+        toReconfigure.remove(replica);
+        unsentReassignments.remove(replica);
+        activeReassignments.remove(replica);
+        completedReassignments.remove(replica);
+        if (assigned.remove(replica)) {
+            getContext().getLog().info("Deleting {}: {}", replica.group(), reason);
+            cleanupNeeded |= !replicas.send(replica, ReplicaMessage.Delete.INSTANCE);
+        }
+    }
+
+    private Behavior<Command> onRetry() {
+        sendPending();
+        return this;
+    }
+
+    private Behavior<Command> onResend() {
+        unsentReassignments.putAll(activeReassignments);
+        sendPending();
+        return this;
+    }
+
+    /**
+     * Sends the pending commands, unless the directory cleanup is running. The cleanup might be deleting the directory
+     * of a replica that has just been reassigned to this broker.
+     */
+    private void sendPending() {
+        if (cleanupNeeded && !cleanupRunning) {
+            cleanupNeeded = false;
+            startCleanup();
+        }
+        if (cleanupRunning) {
+            return;
+        }
+        toOpen.removeIf(replica -> replicas.send(replica, ReplicaMessage.Open.INSTANCE));
+        toReconfigure.removeIf(replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE));
+        unsentReassignments.entrySet().removeIf(command -> replicas.send(command.getKey(), command.getValue()));
+        if (!toOpen.isEmpty() || !toReconfigure.isEmpty() || !unsentReassignments.isEmpty()) {
+            timers.startSingleTimer(Retry.INSTANCE, RETRY_DELAY);
+        }
+    }
+
+    // Completed reassignments.
+
+    private Behavior<Command> onReassignmentCompleted(ReassignmentCompleted message) {
+        ReplicaId replica = message.replica.replica();
+        boolean isInProgress = Optional.ofNullable(topics.get(replica.topic()))
+                .filter(topic -> topic.id() == replica.topicId())
+                .flatMap(topic -> topic.reassignment(replica.partition()))
+                .filter(known -> known.target().isPresent() && known.index() == message.replica.index())
+                .isPresent();
+        if (isInProgress) {
+            completedReassignments.put(
+                    replica,
+                    new MetadataCommand.PartitionReassigned(
+                            replica.topic(), replica.topicId(), replica.partition(), message.replica.index()));
+            timers.startSingleTimer(Report.INSTANCE, REPORT_DELAY);
+        }
+        return this;
+    }
+
+    private Behavior<Command> onReport() {
+        if (!completedReassignments.isEmpty()) {
+            controller.tell(new ControllerCommand.CompleteReassignments(
+                    completedReassignments.values().stream()
+                            .limit(REPORT_SIZE_MAX)
+                            .toList(),
+                    REPORT_RETRY_DELAY.toMillis(),
+                    controllerReplies));
+            timers.startSingleTimer(Report.INSTANCE, REPORT_RETRY_DELAY);
+        }
+        return this;
+    }
+
+    // Cleanup of replicas that were removed while this broker was down.
+
+    private void startCleanup() {
+        cleanupRunning = true;
+        CompletableFuture<Integer> deleted = CompletableFuture.supplyAsync(
+                () -> {
+                    try {
+                        return cleaner.delete(
+                                view::current, replica -> replicas.send(replica, ReplicaMessage.Delete.INSTANCE));
+                    } catch (IOException e) {
+                        throw new java.io.UncheckedIOException(e);
+                    }
+                },
+                blocking);
+        getContext()
+                .pipeToSelf(
+                        deleted,
+                        (count, thrown) -> thrown == null ? new CleanupCompleted(count) : new CleanupFailed(thrown));
+    }
+
+    private Behavior<Command> onCleanupCompleted(CleanupCompleted message) {
+        if (message.deleted() > 0) {
+            getContext().getLog().info("Deleted {} orphaned replica directories", message.deleted());
+        }
+        cleanupRunning = false;
+        sendPending();
+        return this;
+    }
+
+    private Behavior<Command> onCleanupFailed(CleanupFailed message) {
+        getContext().getLog().warn("Failed to delete some orphaned replica directories", message.cause());
+        cleanupRunning = false;
+        sendPending();
+        return this;
+    }
+}

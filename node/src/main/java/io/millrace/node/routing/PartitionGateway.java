@@ -1,0 +1,215 @@
+package io.millrace.node.routing;
+
+import akka.actor.typed.ActorRef;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.Owner;
+import io.millrace.partition.dispatch.Tenant;
+import io.millrace.protocol.security.Principal;
+import java.util.List;
+import java.util.OptionalInt;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/**
+ * The entry point for requests to partitions. It admits requests up to its limits, rejects the rest, and passes each
+ * admitted one to its partition's router. Thread-safe.
+ */
+public final class PartitionGateway {
+    private final List<ActorRef<RequestRouter.Command>> routers;
+    private final LongSupplier clockMillis;
+    private final LongSupplier pendingBytesMax;
+    private final RequestListener listener;
+    private final WriteTracer tracer;
+    private final Executor executor;
+
+    private final Supplier<Owner> payer;
+    /** The client listener whose addresses errors contain, or an empty string for no addresses. */
+    private final String clientListener;
+
+    private final Capacity pendingBytes;
+    /**
+     * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
+     */
+    private final Capacity pendingFetches;
+
+    private final Capacity pendingOthers;
+
+    /**
+     * Creates a gateway. Both limits are read for each request.
+     *
+     * @param clockMillis the routers' monotonic clock
+     * @param listener notified of each successful response
+     */
+    public PartitionGateway(
+            List<ActorRef<RequestRouter.Command>> routers,
+            LongSupplier clockMillis,
+            LongSupplier pendingBytesMax,
+            IntSupplier pendingRequestsMax,
+            RequestListener listener) {
+        this(
+                routers,
+                clockMillis,
+                pendingBytesMax,
+                pendingRequestsMax,
+                listener,
+                WriteTracer.NONE,
+                Runnable::run,
+                principal -> false);
+    }
+
+    /** Creates a gateway that traces writes, and completes all calls except produce and fetch on an executor. */
+    public PartitionGateway(
+            List<ActorRef<RequestRouter.Command>> routers,
+            LongSupplier clockMillis,
+            LongSupplier pendingBytesMax,
+            IntSupplier pendingRequestsMax,
+            RequestListener listener,
+            WriteTracer tracer,
+            Executor executor,
+            Predicate<Principal> isSuperUser) {
+        this.routers = List.copyOf(routers);
+        this.clockMillis = clockMillis;
+        this.pendingBytesMax = pendingBytesMax;
+        this.listener = listener;
+        this.tracer = tracer;
+        this.executor = executor;
+        this.clientListener = "";
+        this.payer = () -> ownerOf(Tenant.current(), isSuperUser);
+        this.pendingBytes = new Capacity("pending_bytes", pendingBytesMax);
+        this.pendingFetches = new Capacity("pending_fetches", pendingRequestsMax::getAsInt);
+        this.pendingOthers = new Capacity("pending_requests", pendingRequestsMax::getAsInt);
+    }
+
+    private PartitionGateway(PartitionGateway shared, Owner owner, String clientListener) {
+        this.clientListener = clientListener;
+        this.routers = shared.routers;
+        this.clockMillis = shared.clockMillis;
+        this.pendingBytesMax = shared.pendingBytesMax;
+        this.listener = shared.listener;
+        this.tracer = shared.tracer;
+        this.executor = shared.executor;
+        this.pendingBytes = shared.pendingBytes;
+        this.pendingFetches = shared.pendingFetches;
+        this.pendingOthers = shared.pendingOthers;
+        this.payer = owner.equals(Owner.NONE) ? shared.payer : () -> owner;
+    }
+
+    private static Owner ownerOf(Tenant tenant, Predicate<Principal> isSuperUser) {
+        String prefix = Principal.USER + ":";
+        if (!tenant.name().startsWith(prefix)) {
+            return Owner.NONE;
+        }
+        Principal principal = Principal.user(tenant.name().substring(prefix.length()));
+        return Owner.of(principal, isSuperUser.test(principal));
+    }
+
+    /** Returns the principal whose share a request would use: that of {@link #as}, or else the current tenant. */
+    public Owner payer() {
+        return payer.get();
+    }
+
+    /** Returns a view whose requests count against a principal's fair share of the limits. */
+    public PartitionGateway as(Owner principal) {
+        return as(principal, clientListener);
+    }
+
+    /** Like {@link #as(Owner)}, and NO_LEADER errors have the leader's address on the named client listener. */
+    public PartitionGateway as(Owner principal, String listenerName) {
+        return new PartitionGateway(this, principal, listenerName);
+    }
+
+    public List<Capacity> capacities() {
+        return List.of(pendingBytes, pendingFetches, pendingOthers);
+    }
+
+    /** Returns the current time on the clock that deadlines use. */
+    public long nowMillis() {
+        return clockMillis.getAsLong();
+    }
+
+    public PartitionCall send(PartitionTarget target, PartitionRequest request, long deadlineMillis) {
+        return send(target, request, deadlineMillis, OptionalInt.empty());
+    }
+
+    /**
+     * Sends a request.
+     *
+     * @param requiredLeader if present, the request fails with NO_LEADER as soon as this broker does not lead the
+     *     partition, instead of following the leader
+     */
+    public PartitionCall send(
+            PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
+        if (request instanceof PartitionRequest.Produce write) {
+            WriteTracer.Trace trace = tracer.start(target, write);
+            if (trace != null) {
+                PartitionCall call = admit(target, write.withTimings(), deadlineMillis, requiredLeader);
+                var unused = call.response().whenComplete(trace::end);
+                return call;
+            }
+        }
+        return admit(target, request, deadlineMillis, requiredLeader);
+    }
+
+    private PartitionCall admit(
+            PartitionTarget target, PartitionRequest request, long deadlineMillis, OptionalInt requiredLeader) {
+        ActorRef<RequestRouter.Command> router =
+                routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
+        PartitionCall call =
+                new PartitionCall(target, request, deadlineMillis, requiredLeader, clientListener, router, executor);
+        int size = request.sizeBytes();
+        Owner owner = payer();
+        Capacity pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
+        if (!pending.tryAdd(owner, 1)) {
+            call.fail(pending.overloaded(owner, 0));
+        } else if (size > 0 && !pendingBytes.tryAddRequest(owner, size)) {
+            pending.add(owner, -1);
+            call.fail(pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()));
+        } else {
+            // Register the callback before the router gets the call, so that no completion is missed. The returned
+            // stage is not needed.
+            long beginNanos = System.nanoTime();
+            var unused = call.response().whenComplete((reply, thrown) -> {
+                release(owner, pending, size);
+                if (thrown == null) {
+                    listener.onResponse(target, request, reply, System.nanoTime() - beginNanos);
+                }
+            });
+            router.tell(new RequestRouter.Route(call));
+        }
+        return call;
+    }
+
+    /**
+     * Counts records that cannot be sent yet as pending.
+     *
+     * @return releases the bytes; calls after the first have no effect
+     * @throws io.millrace.node.error.ApiException OVERLOADED if too many bytes are pending
+     */
+    public Runnable hold(int bytes) {
+        Owner owner = payer();
+        if (!pendingBytes.tryAddRequest(owner, bytes)) {
+            throw pendingBytes.overloaded(owner, pendingBytesMax.getAsLong()).asException();
+        }
+        AtomicInteger held = new AtomicInteger(bytes);
+        return () -> pendingBytes.add(owner, -held.getAndSet(0));
+    }
+
+    private void release(Owner owner, Capacity pending, int size) {
+        pending.add(owner, -1);
+        if (size > 0) {
+            pendingBytes.add(owner, -size);
+        }
+    }
+
+    public long pendingBytes() {
+        return pendingBytes.used();
+    }
+
+    public int pendingRequests() {
+        return (int) (pendingFetches.used() + pendingOthers.used());
+    }
+}

@@ -1,0 +1,13 @@
+package io.millrace.node.routing;
+
+/** The partition that a request is addressed to. */
+public record PartitionTarget(String topic, long topicId, int partition) {
+    public PartitionKey key() {
+        return new PartitionKey(topicId, partition);
+    }
+
+    @Override
+    public String toString() {
+        return topic + "-" + partition;
+    }
+}

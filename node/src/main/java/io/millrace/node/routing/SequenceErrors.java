@@ -1,0 +1,39 @@
+package io.millrace.node.routing;
+
+import io.millrace.node.error.ApiError;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.replica.api.PartitionReply;
+
+/** The API errors for the batches that a leader has rejected because of their sequence. */
+final class SequenceErrors {
+    private SequenceErrors() {}
+
+    static ApiError of(PartitionReply.SequenceRejected refused, PartitionTarget target) {
+        ProducerBatch batch = refused.batch();
+        long producerId = batch.producerId();
+        if (refused.verdict() instanceof SequenceVerdict.Fenced fenced) {
+            return new ApiError.ProducerFenced(
+                    target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
+        } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder outOfOrder) {
+            return new ApiError.OutOfOrderSequence(
+                    target.topic(),
+                    target.partition(),
+                    producerId,
+                    batch.baseSequence(),
+                    outOfOrder.expectedSequence());
+        } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
+            return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
+        } else if (refused.verdict() instanceof SequenceVerdict.TransactionEnded) {
+            return new ApiError.InvalidTransactionState(
+                    "",
+                    "the write of producer " + producerId + " with epoch " + batch.epoch() + " to partition "
+                            + target.partition() + " of topic " + target.topic()
+                            + " is not part of the producer's open transaction");
+        } else if (refused.verdict() instanceof SequenceVerdict.TooManyTransactions full) {
+            return new ApiError.TransactionLimitReached(
+                    (full.aborted() ? "retained aborted" : "open") + " transactions in a partition", full.limit());
+        }
+        return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
+    }
+}

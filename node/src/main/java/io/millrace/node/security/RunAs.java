@@ -1,0 +1,20 @@
+package io.millrace.node.security;
+
+import io.millrace.node.capacity.Owner;
+import io.millrace.protocol.security.Principal;
+
+/**
+ * The stored identity with whose rights and quotas background work runs. Unlike a {@link Session}, it does not expire.
+ *
+ * @param host the IP address from which the work was requested, for ACL rules that name a host
+ * @param mechanism see {@link Session#mechanism}
+ */
+public record RunAs(Owner owner, String host, String mechanism) {
+    /** Work that was set up without security, or by release 1.0.0. It has all rights, and the anonymous quota. */
+    public static final RunAs NONE = new RunAs(Owner.NONE, "", "");
+
+    public Principal principal() {
+        String text = owner.principal();
+        return text.isEmpty() ? Principal.ANONYMOUS : Principal.user(text.substring(text.indexOf(':') + 1));
+    }
+}

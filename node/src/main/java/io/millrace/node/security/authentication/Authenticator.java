@@ -1,0 +1,63 @@
+package io.millrace.node.security.authentication;
+
+import io.millrace.node.error.ApiError;
+import io.millrace.node.security.Session;
+import io.millrace.protocol.security.ScramMechanism;
+import java.net.InetSocketAddress;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import javax.net.ssl.SSLSession;
+
+/** The check of a client's credentials. An implementation must be thread-safe and must not block. */
+@FunctionalInterface
+public interface Authenticator {
+    /** The authenticator of a broker without security. It ignores all credentials. */
+    Authenticator DISABLED = new Authenticator() {
+        @Override
+        public CompletionStage<Session> authenticate(
+                String authorization, Optional<SSLSession> tls, InetSocketAddress client) {
+            return CompletableFuture.completedFuture(Session.ANONYMOUS);
+        }
+
+        @Override
+        public boolean isEnabled() {
+            return false;
+        }
+    };
+
+    /**
+     * Identifies a client. The header takes precedence over the certificate, and an invalid header never falls back to
+     * the certificate. A connection must have at most one attempt in progress, so that it cannot guess in parallel.
+     *
+     * @param authorization the value of an HTTP {@code Authorization} header, or the empty string
+     * @param tls the TLS session, which has the client's certificate if the client sent one
+     * @return a stage that completes on any thread. It fails with NOT_AUTHENTICATED, AUTHENTICATION_UNAVAILABLE or
+     *     BROKER_NOT_READY, or with SESSION_EXPIRED if the certificate has expired since the TLS handshake.
+     */
+    CompletionStage<Session> authenticate(String authorization, Optional<SSLSession> tls, InetSocketAddress client);
+
+    /**
+     * Starts a SCRAM exchange.
+     *
+     * @throws io.millrace.node.error.ApiException BROKER_NOT_READY, or SECURITY_DISABLED if there are no users
+     */
+    default ScramChallenge startScram(ScramMechanism mechanism, String user, InetSocketAddress client) {
+        throw new ApiError.SecurityDisabled().asException();
+    }
+
+    /** Admits a client of a PLAINTEXT listener. The stage fails with BROKER_NOT_READY until the ACLs are known. */
+    default CompletionStage<Session> admitAnonymous(InetSocketAddress client) {
+        return refuse("anonymous clients are not accepted", client);
+    }
+
+    /** Reports a client whose kind of credentials its listener does not accept. The stage fails. */
+    default CompletionStage<Session> refuse(String problem, InetSocketAddress client) {
+        return CompletableFuture.failedFuture(new ApiError.NotAuthenticated(problem).asException());
+    }
+
+    /** Returns whether security is on. */
+    default boolean isEnabled() {
+        return true;
+    }
+}

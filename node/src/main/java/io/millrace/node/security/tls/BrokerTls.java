@@ -1,0 +1,293 @@
+package io.millrace.node.security.tls;
+
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.SecuritySettings;
+import io.millrace.node.storage.StartupException;
+import io.millrace.protocol.security.CertificateId;
+import io.millrace.protocol.security.CertificateIdentity;
+import io.millrace.protocol.security.Principal;
+import io.millrace.protocol.security.TlsStores;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.SSLSocketFactory;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The source of TLS engines for all of a broker's ports.
+ *
+ * <p>It reads the files periodically and compares their content, so it does not matter how they are replaced. New
+ * files take effect together, and only if they are valid together. They apply to new connections only.
+ *
+ * <p>Thread-safe.
+ */
+public final class BrokerTls implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(BrokerTls.class);
+
+    /** The AEAD suites with forward secrecy, fastest first. */
+    private static final List<String> CIPHER_SUITES = List.of(
+            "TLS_AES_128_GCM_SHA256",
+            "TLS_AES_256_GCM_SHA384",
+            "TLS_CHACHA20_POLY1305_SHA256",
+            "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
+            "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+            "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
+            "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
+            "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
+            "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256");
+
+    private static final long REVOCATION_CHECK_MILLIS = 500;
+
+    /** The files that hold certificates. */
+    public enum CertificateFile {
+        CERTIFICATE,
+        CA,
+        /** The authorities of clients, which come from {@code ca} unless {@code client-ca} is set. */
+        CLIENT_CA
+    }
+
+    private final SecuritySettings.Tls settings;
+    private final int brokerId;
+    private final BrokerSettings.ClientListener listeners;
+    private final ScheduledExecutorService reloader = Executors.newSingleThreadScheduledExecutor(task -> {
+        Thread thread = new Thread(task, "tls-reload");
+        thread.setDaemon(true);
+        return thread;
+    });
+
+    private final RevocationList revocations;
+
+    /** The certificate with which each other broker has last authenticated. Only the CA can add keys. */
+    private final Map<Integer, CertificateId> peerCertificates = new ConcurrentHashMap<>();
+
+    private volatile TlsContexts current;
+    private volatile Optional<String> reloadFailure = Optional.empty();
+
+    private BrokerTls(
+            SecuritySettings.Tls settings, int brokerId, BrokerSettings.ClientListener listeners, Path dataDirectory) {
+        this.settings = settings;
+        this.brokerId = brokerId;
+        this.listeners = listeners;
+        this.revocations = new RevocationList(dataDirectory);
+        this.current = load(settings, brokerId, revocations::contains);
+    }
+
+    /**
+     * Loads the files and starts to reload them periodically.
+     *
+     * @return empty if security is off
+     * @throws StartupException if the files cannot be used
+     */
+    public static Optional<BrokerTls> open(BrokerSettings settings) {
+        return settings.security().tls().map(files -> {
+            BrokerTls tls = new BrokerTls(files, settings.brokerId(), settings.clientListener(), settings.dataDir());
+            tls.logLoaded();
+            long millis = files.reloadInterval().toMillis();
+            var unused = tls.reloader.scheduleWithFixedDelay(tls::reload, millis, millis, TimeUnit.MILLISECONDS);
+            var unusedToo = tls.reloader.scheduleWithFixedDelay(
+                    tls.revocations::refresh, 0, REVOCATION_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+            return tls;
+        });
+    }
+
+    /** Throws a {@link StartupException} if {@link #open} would, or if the certificate lacks a listener's host. */
+    public static void check(BrokerSettings settings) {
+        settings.security()
+                .tls()
+                .map(files -> load(files, settings.brokerId(), id -> false))
+                .flatMap(loaded -> uncoveredListener(loaded, settings.clientListener()))
+                .ifPresent(problem -> {
+                    throw new StartupException(problem);
+                });
+    }
+
+    private static Optional<String> uncoveredListener(TlsContexts loaded, BrokerSettings.ClientListener listeners) {
+        return listeners.named().stream()
+                .filter(listener -> listener.security().usesTls())
+                .flatMap(listener ->
+                        uncovered(loaded, listener.advertised().host(), listener.key("advertised-host")).stream())
+                .findFirst();
+    }
+
+    private static Optional<String> uncovered(TlsContexts loaded, String host, String key) {
+        List<String> hosts = CertificateIdentity.hosts(loaded.files().identity().certificate());
+        return hosts.stream().anyMatch(name -> covers(name, host))
+                ? Optional.empty()
+                : Optional.of("The TLS certificate is valid for " + hosts + ", but not for the advertised host " + host
+                        + ", so clients will reject it. Issue a certificate for that host, or change millrace." + key);
+    }
+
+    private static TlsContexts load(SecuritySettings.Tls settings, int brokerId, Predicate<CertificateId> isRevoked) {
+        try {
+            return TlsContexts.create(TlsFiles.read(settings), brokerId, isRevoked);
+        } catch (IOException e) {
+            throw new StartupException("cannot use the TLS files: " + e.getMessage(), e);
+        }
+    }
+
+    /** Returns an engine for the client or HTTP port. A client may present a certificate, which must then be valid. */
+    public SSLEngine newServerEngine() {
+        SSLEngine engine = configure(current.clients().createSSLEngine(), false);
+        engine.setWantClientAuth(true);
+        return engine;
+    }
+
+    /** Returns an engine that accepts only clients with a broker's certificate. */
+    public SSLEngine newPeerServerEngine() {
+        SSLEngine engine = configure(current.peers().createSSLEngine(), false);
+        engine.setNeedClientAuth(true);
+        return engine;
+    }
+
+    /** Returns an engine that accepts any broker as the server. The caller checks its id with {@link #principalOf}. */
+    public SSLEngine newPeerClientEngine(String host, int port) {
+        return configure(current.peers().createSSLEngine(host, port), true);
+    }
+
+    /** Returns a factory with the rules of {@link #newPeerClientEngine}. Do not keep it: it does not see reloads. */
+    public SSLSocketFactory peerSocketFactory() {
+        return current.peers().getSocketFactory();
+    }
+
+    private SSLEngine configure(SSLEngine engine, boolean isClient) {
+        revocations.track(engine);
+        engine.setUseClientMode(isClient);
+        SSLParameters parameters = engine.getSSLParameters();
+        parameters.setProtocols(TlsStores.PROTOCOLS.toArray(String[]::new));
+        parameters.setCipherSuites(CIPHER_SUITES.toArray(String[]::new));
+        parameters.setUseCipherSuitesOrder(true);
+        engine.setSSLParameters(parameters);
+        return engine;
+    }
+
+    /**
+     * Returns the identity of the other side of a session that one of this object's engines or sockets has established.
+     * A broker principal is always vouched for by {@code ca}.
+     *
+     * @return empty if the other side presented no certificate, a revoked one, or one without a usable name
+     */
+    public Optional<Principal> principalOf(SSLSession session) {
+        Optional<X509Certificate> accepted =
+                certificateOf(session).filter(certificate -> !revocations.contains(CertificateId.of(certificate)));
+        accepted.ifPresent(certificate -> CertificateIdentity.brokerId(certificate)
+                .ifPresent(id -> peerCertificates.put(id, CertificateId.of(certificate))));
+        return accepted.flatMap(CertificateIdentity::principal);
+    }
+
+    public RevocationList revocations() {
+        return revocations;
+    }
+
+    public CertificateId ownCertificate() {
+        return CertificateId.of(current.files().identity().certificate());
+    }
+
+    /** Returns this broker's id if it uses a certificate, or the id of a live broker that last connected with it. */
+    public Optional<Integer> brokerUsing(CertificateId certificate, IntPredicate isAlive) {
+        return certificate.matches(ownCertificate())
+                ? Optional.of(brokerId)
+                : peerCertificates.entrySet().stream()
+                        .filter(peer -> certificate.matches(peer.getValue()))
+                        .map(Map.Entry::getKey)
+                        .filter(id -> id != brokerId && isAlive.test(id))
+                        .findAny();
+    }
+
+    /** Returns the verified certificate of the other side of a session, if it presented one. */
+    public static Optional<X509Certificate> certificateOf(SSLSession session) {
+        try {
+            return Optional.of((X509Certificate) session.getPeerCertificates()[0]);
+        } catch (SSLPeerUnverifiedException e) {
+            return Optional.empty();
+        }
+    }
+
+    /** Returns the certificate that expires first among those in use from a file. */
+    public X509Certificate firstToExpire(CertificateFile file) {
+        TlsFiles files = current.files();
+        List<X509Certificate> certificates =
+                switch (file) {
+                    case CERTIFICATE -> files.identity().chain();
+                    case CA -> files.brokerAuthorities();
+                    case CLIENT_CA -> files.clientAuthorities();
+                };
+        return certificates.stream()
+                .min(Comparator.comparing(X509Certificate::getNotAfter))
+                .orElseThrow();
+    }
+
+    /** Returns why the files on disk are not in use, or empty if they are. */
+    public Optional<String> reloadFailure() {
+        return reloadFailure;
+    }
+
+    /** Reads the files now, and uses them if they have changed and are valid. */
+    public synchronized void reload() {
+        try {
+            TlsFiles files = TlsFiles.read(settings);
+            if (!files.equals(current.files())) {
+                current = TlsContexts.create(files, brokerId, revocations::contains);
+                logLoaded();
+            }
+            reloadFailure = Optional.empty();
+        } catch (IOException | RuntimeException e) { // an exception would also end the periodic reloads
+            Optional<String> failure =
+                    Optional.of(e instanceof IOException ? String.valueOf(e.getMessage()) : e.toString());
+            if (!failure.equals(reloadFailure)) {
+                LOG.warn("Cannot reload the TLS files, so the previous ones stay in use: {}", failure.get());
+            }
+            reloadFailure = failure;
+        }
+    }
+
+    private void logLoaded() {
+        X509Certificate own = current.files().identity().certificate();
+        Instant expiry = own.getNotAfter().toInstant();
+        List<String> hosts = CertificateIdentity.hosts(own);
+        LOG.info(
+                "Loaded the TLS certificate {} for {}, which is valid until {}",
+                own.getSerialNumber().toString(16),
+                hosts,
+                expiry);
+        uncovered(current, listeners.advertised().host(), "client.advertised-host")
+                .ifPresent(LOG::warn);
+        uncoveredListener(current, listeners).ifPresent(LOG::warn);
+    }
+
+    /** Returns whether a subject alternative name matches a host (RFC 6125). It performs no DNS lookup. */
+    static boolean covers(String name, String host) {
+        if (name.contains(":") && host.contains(":")) {
+            try {
+                return InetAddress.getByName("[" + name + "]").equals(InetAddress.getByName("[" + host + "]"));
+            } catch (UnknownHostException e) {
+                return false;
+            }
+        }
+        return name.equalsIgnoreCase(host) || name.equalsIgnoreCase(host.replaceFirst("^[^.]+\\.", "*."));
+    }
+
+    /** Stops reloading. Engines can still be created. */
+    @Override
+    public void close() {
+        reloader.shutdown();
+        revocations.refresh();
+    }
+}

@@ -1,0 +1,409 @@
+package io.millrace.node.storage;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializationFeature;
+import io.millrace.controller.metadata.FeatureRange;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.InvalidSettingsException;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A data directory that this process uses exclusively until it is closed.
+ *
+ * <p>The lock is an operating system lock, so it is released however the process ends. The process id in {@code lock}
+ * serves only for error messages. The directory contains {@code lock} and {@code broker.json}, and the subdirectories
+ * {@code replicas}, {@code journal}, {@code snapshots} and {@code native}, which other components manage.
+ */
+public final class DataDirectory implements AutoCloseable {
+    private static final ObjectMapper JSON = new ObjectMapper()
+            .enable(SerializationFeature.INDENT_OUTPUT)
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+    private static final int PID_DIGITS_MAX = 20;
+    private static final String RECOVERY_INTENT = "recovery.intent";
+
+    private final Path path;
+    private final FileChannel lockChannel;
+    private volatile DirectoryMetadata metadata;
+
+    private DataDirectory(Path path, FileChannel lockChannel, DirectoryMetadata metadata) {
+        this.path = path;
+        this.lockChannel = lockChannel;
+        this.metadata = metadata;
+    }
+
+    /**
+     * Creates the directory if necessary, locks it, and checks that it belongs to this broker.
+     *
+     * @throws StartupException if another process has locked the directory, or it cannot be used
+     * @throws InvalidSettingsException if the settings conflict with what the directory records
+     */
+    public static DataDirectory open(BrokerSettings settings) {
+        Path path = settings.dataDir();
+        FileChannel lock = null;
+        try {
+            createDirectories(path);
+            lock = lock(path);
+            Optional<DirectoryMetadata> found = readAndCheck(settings);
+            Set<Integer> voters = settings.cluster().metadataVoters();
+            DirectoryMetadata metadata = found.map(known -> known.withConfiguredVoters(voters))
+                    .orElseGet(() -> DirectoryMetadata.initial(
+                            settings.brokerId(), settings.cluster().name(), voters));
+            if (settings.security().enabled()) {
+                metadata = metadata.asSecured();
+            }
+            if (!found.equals(Optional.of(metadata))) {
+                write(path, metadata);
+            }
+            DataDirectory directory = new DataDirectory(path, lock, metadata);
+            lock = null;
+            return directory;
+        } catch (IOException e) {
+            throw new StartupException(
+                    "cannot use the data directory " + path.toAbsolutePath() + ": " + describe(e), e);
+        } finally {
+            closeQuietly(lock);
+        }
+    }
+
+    /**
+     * Checks the settings against the data directory, if it exists, without locking or changing it.
+     *
+     * @throws StartupException if the directory cannot be read
+     * @throws InvalidSettingsException if the settings contradict what the directory records
+     */
+    public static void check(BrokerSettings settings) {
+        try {
+            readAndCheck(settings);
+        } catch (IOException e) {
+            throw new StartupException(
+                    "cannot read the data directory " + settings.dataDir().toAbsolutePath() + ": " + describe(e), e);
+        }
+    }
+
+    /**
+     * Locks an existing directory for {@code millrace recover}, even if an earlier recovery was interrupted.
+     *
+     * @throws StartupException if it is not a data directory, or another process has locked it
+     */
+    public static DataDirectory openForRecovery(Path path) throws IOException {
+        if (read(path).isEmpty()) {
+            throw new StartupException(path.toAbsolutePath() + " is not a data directory: it has no broker.json");
+        }
+        FileChannel lock = lock(path);
+        try {
+            return new DataDirectory(path, lock, read(path).orElseThrow());
+        } catch (IOException | RuntimeException e) {
+            closeQuietly(lock);
+            throw e;
+        }
+    }
+
+    /** Returns the file that exists while a recovery is incomplete. It prevents the broker from starting. */
+    public Path recoveryIntent() {
+        return path.resolve(RECOVERY_INTENT);
+    }
+
+    /** Durably binds this directory to the recovered cluster, and then deletes {@link #recoveryIntent()}. */
+    public synchronized void completeRecovery(ClusterRecord cluster) throws IOException {
+        replace(metadata.withCluster(cluster));
+        Files.delete(recoveryIntent());
+        FileStorage.in(path).syncDirectory();
+    }
+
+    public int brokerId() {
+        return metadata.brokerId();
+    }
+
+    public Path path() {
+        return path;
+    }
+
+    /** Returns the parent directory of the replica logs. */
+    public Path replicas() {
+        return path.resolve("replicas");
+    }
+
+    /** Returns the directory into which native libraries are unpacked. */
+    public Path nativeLibraries() {
+        return path.resolve("native");
+    }
+
+    /** Returns the random id that was generated when the directory was created. */
+    public String directoryId() {
+        return metadata.directoryId();
+    }
+
+    /** Returns the cluster that this directory belongs to, or empty until the broker has bootstrapped or found one. */
+    public Optional<ClusterRecord> cluster() {
+        return Optional.ofNullable(metadata.cluster());
+    }
+
+    /** Returns the id of {@link #cluster()}. */
+    public Optional<String> clusterId() {
+        return cluster().map(cluster -> cluster.identity().clusterId());
+    }
+
+    /** Returns whether the controller has registered this directory, so that it may hold replicas. */
+    public boolean isRegistered() {
+        return metadata.registeredAt() != null;
+    }
+
+    /**
+     * Returns the metadata log index of the registration, or 0. Topics with a larger id were created after this
+     * directory. A missing replica of an older topic counts as lost data.
+     */
+    public long registeredAt() {
+        Long index = metadata.registeredAt();
+        return index == null ? 0 : index;
+    }
+
+    /**
+     * Binds this directory to a cluster, permanently.
+     *
+     * @throws StartupException if the file cannot be written
+     * @throws IllegalStateException if it belongs to a cluster already
+     */
+    public synchronized void bind(ClusterRecord cluster) {
+        if (metadata.cluster() != null) {
+            throw new IllegalStateException("the data directory already belongs to cluster "
+                    + clusterId().orElseThrow());
+        }
+        replace(metadata.withCluster(cluster));
+    }
+
+    /**
+     * Stores this membership if it is newer than the stored one and differs from it.
+     *
+     * @throws StartupException if the file cannot be written
+     */
+    public synchronized void updateMembers(KnownMembers members) {
+        ClusterRecord cluster = metadata.cluster();
+        if (cluster != null && members.supersedes(cluster.members())) {
+            replace(metadata.withCluster(new ClusterRecord(cluster.identity(), members)));
+        }
+    }
+
+    /**
+     * Records the first registration; later calls do nothing.
+     *
+     * @param index the metadata log index of the registration
+     * @throws StartupException if the file cannot be written
+     */
+    public synchronized void register(long index) {
+        if (!isRegistered()) {
+            replace(metadata.registered(index));
+        }
+    }
+
+    /**
+     * Records a higher feature level, so that a release without support for it does not open the logs.
+     *
+     * @throws StartupException if the file cannot be written
+     */
+    public synchronized void raiseFeatureLevel(int level) {
+        if (level > metadata.featureLevel()) {
+            replace(metadata.withFeatureLevel(level));
+        }
+    }
+
+    private void replace(DirectoryMetadata next) {
+        try {
+            write(path, next);
+        } catch (IOException e) {
+            throw new StartupException("cannot write " + path.resolve("broker.json") + ": " + describe(e), e);
+        }
+        metadata = next;
+    }
+
+    /** Releases the lock. */
+    @Override
+    public void close() {
+        closeQuietly(lockChannel);
+    }
+
+    private static void createDirectories(Path path) throws IOException {
+        try {
+            Files.createDirectories(path);
+        } catch (FileAlreadyExistsException e) {
+            throw new StartupException(
+                    "millrace.data-dir is " + path.toAbsolutePath() + ", which is a file, not a directory", e);
+        }
+    }
+
+    private static FileChannel lock(Path path) throws IOException {
+        Path file = path.resolve("lock");
+        FileChannel channel =
+                FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
+        try {
+            FileLock lock = tryLock(channel);
+            if (lock == null) {
+                throw new StartupException("the data directory " + path.toAbsolutePath()
+                        + " is in use by another broker"
+                        + pidIn(channel).map(pid -> " (process " + pid + ")").orElse("")
+                        + "; stop that broker, or change millrace.data-dir");
+            }
+            channel.truncate(0);
+            channel.write(ByteBuffer.wrap((ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII)));
+            channel.force(false);
+            return channel;
+        } catch (IOException | RuntimeException e) {
+            closeQuietly(channel);
+            throw e;
+        }
+    }
+
+    private static @Nullable FileLock tryLock(FileChannel channel) throws IOException {
+        try {
+            return channel.tryLock();
+        } catch (OverlappingFileLockException e) {
+            return null; // This process already holds the lock.
+        }
+    }
+
+    private static Optional<String> pidIn(FileChannel channel) throws IOException {
+        ByteBuffer buffer = ByteBuffer.allocate(PID_DIGITS_MAX);
+        channel.read(buffer, 0);
+        String text = new String(buffer.array(), 0, buffer.position(), StandardCharsets.US_ASCII).strip();
+        return text.matches("[0-9]+") ? Optional.of(text) : Optional.empty();
+    }
+
+    private static Optional<DirectoryMetadata> read(Path path) throws IOException {
+        Path file = path.resolve("broker.json").toAbsolutePath();
+        if (!Files.exists(file)) {
+            return Optional.empty();
+        }
+        String directory = "the data directory " + path.toAbsolutePath();
+        DirectoryMetadata metadata;
+        try {
+            JsonNode json = JSON.readTree(Files.readAllBytes(file));
+            int level = json.path("featureLevel").asInt();
+            Optional<String> conflict = FeatureRange.SUPPORTED.conflictWith(level);
+            if (level != 0 && conflict.isPresent()) {
+                throw new StartupException("cannot use " + directory + ": " + conflict.get());
+            }
+            JsonNode version = json.path("formatVersion");
+            if (version.isInt() && version.intValue() != DirectoryMetadata.FORMAT_VERSION) {
+                throw new StartupException(directory + " has format version " + version
+                        + "; this release reads version " + DirectoryMetadata.FORMAT_VERSION
+                        + ". Use the release that wrote it, or an empty directory");
+            }
+            metadata = JSON.treeToValue(json.isObject() ? json : JSON.createObjectNode(), DirectoryMetadata.class);
+        } catch (JsonProcessingException e) {
+            throw new StartupException(
+                    file + " is damaged, so the owner of the data is unknown: " + e.getOriginalMessage(), e);
+        }
+        return Optional.of(metadata);
+    }
+
+    private static Optional<DirectoryMetadata> readAndCheck(BrokerSettings settings) throws IOException {
+        String directory = "the data directory " + settings.dataDir().toAbsolutePath();
+        if (Files.exists(settings.dataDir().resolve(RECOVERY_INTENT))) {
+            throw new StartupException(
+                    "the recovery of " + directory + " was interrupted; run 'millrace recover' again to complete it");
+        }
+        Optional<DirectoryMetadata> found = read(settings.dataDir());
+        List<String> conflicts = found.stream()
+                .flatMap(metadata -> conflicts(metadata, settings).stream())
+                .map(conflict -> directory + " belongs to " + conflict)
+                .toList();
+        if (!conflicts.isEmpty()) {
+            throw new InvalidSettingsException(conflicts);
+        }
+        return found;
+    }
+
+    private static List<String> conflicts(DirectoryMetadata metadata, BrokerSettings settings) {
+        String advice = "; start the broker with its own configuration file, or change millrace.data-dir";
+        List<String> conflicts = new ArrayList<>();
+        if (metadata.brokerId() != settings.brokerId()) {
+            conflicts.add(
+                    "broker " + metadata.brokerId() + ", but millrace.broker-id is " + settings.brokerId() + advice);
+        }
+        String name = settings.cluster().name();
+        if (!metadata.clusterName().equals(name)) {
+            conflicts.add("a cluster named '" + metadata.clusterName() + "', but millrace.cluster.name is '" + name
+                    + "'" + advice);
+        }
+        if (metadata.secured()
+                && !settings.security().enabled()
+                && !settings.security().allowInsecure()) {
+            conflicts.add("a cluster with security, but millrace.security.enabled is off, so its users and ACLs would"
+                    + " not apply; restore the security settings (is a configuration file missing?), or set"
+                    + " millrace.security.allow-insecure = true");
+        }
+        ClusterRecord cluster = metadata.cluster();
+        Set<Integer> voters = new TreeSet<>(settings.cluster().metadataVoters());
+        if (cluster != null
+                && !List.of(
+                                metadata.configuredVoters(),
+                                cluster.identity().initialVoters(),
+                                cluster.members().voters())
+                        .contains(voters)) {
+            conflicts.add("a cluster with the metadata voters "
+                    + cluster.members().voters()
+                    + ", but millrace.cluster.metadata-voters changed from " + metadata.configuredVoters() + " to "
+                    + voters
+                    + ". That setting only bootstraps a new cluster: restore it (is a configuration file missing?), and"
+                    + " change the voters with 'millrace cluster voters'");
+        }
+        return conflicts;
+    }
+
+    private static void write(Path path, DirectoryMetadata metadata) throws IOException {
+        writeJson(path, "broker.json", metadata);
+    }
+
+    /** Replaces a file in a data directory atomically and durably. */
+    public static void writeJson(Path path, String name, Object content) throws IOException {
+        Path temporary = path.resolve(name + ".tmp");
+        try (FileChannel channel = FileChannel.open(
+                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
+            ByteBuffer bytes = ByteBuffer.wrap(JSON.writeValueAsBytes(content));
+            while (bytes.hasRemaining()) {
+                channel.write(bytes);
+            }
+            channel.force(true);
+        }
+        Files.move(temporary, path.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+        try (FileChannel directory = FileChannel.open(path, StandardOpenOption.READ)) {
+            directory.force(true);
+        }
+    }
+
+    private static String describe(IOException e) {
+        return e instanceof AccessDeniedException
+                ? "permission denied: " + e.getMessage()
+                : String.valueOf(e.getMessage());
+    }
+
+    private static void closeQuietly(@Nullable FileChannel channel) {
+        if (channel != null) {
+            try {
+                channel.close();
+            } catch (IOException e) {
+                // Harmless, because the lock is released when the process ends.
+            }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+package io.millrace.node.storage;
+
+import io.millrace.node.config.DiskReserve;
+import io.millrace.partition.raft.journal.JournalFreeSpace;
+import io.millrace.protocol.ByteSize;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Blocking waits for free disk space, for a broker that cannot run without writing. */
+public final class FreeSpaceWaiter {
+    private static final Logger LOG = LoggerFactory.getLogger(FreeSpaceWaiter.class);
+    private static final Duration PAUSE_MIN = Duration.ofSeconds(1);
+    private static final Duration PAUSE_MAX = Duration.ofSeconds(30);
+
+    private FreeSpaceWaiter() {}
+
+    /**
+     * Returns immediately if there is enough space to open a journal. Otherwise logs an error and waits like
+     * {@link #await}.
+     */
+    public static void awaitStart(Path directory, DiskReserve reserve) throws InterruptedException {
+        if (!hasFreeSpace(directory, JournalFreeSpace.BYTES_MIN)) {
+            LOG.error(
+                    "The disk of {} is full; the broker will start when more than {} are free",
+                    directory.toAbsolutePath().normalize(),
+                    ByteSize.format(requiredBytes(reserve)));
+            await(directory, reserve);
+        }
+    }
+
+    /**
+     * Waits until the free space exceeds both the reserve and the journal's minimum. Always pauses before the first
+     * check.
+     */
+    public static void await(Path directory, DiskReserve reserve) throws InterruptedException {
+        Duration pause = PAUSE_MIN;
+        do {
+            Thread.sleep(pause.toMillis());
+            pause = Collections.min(List.of(pause.multipliedBy(2), PAUSE_MAX));
+        } while (!hasFreeSpace(directory, requiredBytes(reserve)));
+    }
+
+    private static long requiredBytes(DiskReserve reserve) {
+        return Math.max(reserve.bytes(), JournalFreeSpace.BYTES_MIN);
+    }
+
+    private static boolean hasFreeSpace(Path directory, long bytes) {
+        Path existing = directory.toAbsolutePath();
+        while (!Files.exists(existing) && existing.getParent() != null) {
+            existing = existing.getParent(); // the directory does not exist before the first start
+        }
+        try {
+            FileStore store = Files.getFileStore(existing);
+            // A read-only file system may report no free space. Waiting does not help, and the startup reports the
+            // cause.
+            return store.getUsableSpace() > bytes || store.isReadOnly();
+        } catch (IOException e) {
+            LOG.warn("Cannot determine the free disk space: {}", e.toString());
+            return true; // the startup will report the cause
+        }
+    }
+}

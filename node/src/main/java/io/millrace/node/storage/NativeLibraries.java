@@ -1,0 +1,103 @@
+package io.millrace.node.storage;
+
+import io.millrace.partition.raft.journal.GroupCommitJournal;
+import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.CompressionUnavailableException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The loader of the native libraries of LevelDB, Snappy and Zstandard. LZ4 is left out, because it falls back
+ * to pure Java.
+ *
+ * <p>Each library unpacks itself from its jar into a file, so it needs a directory that is writable and not mounted
+ * {@code noexec}. The JVM never retries a library that failed to load. The broker therefore loads all of them at
+ * startup, instead of failing later on a client's request.
+ */
+public final class NativeLibraries {
+    /** The system properties that set where each library is unpacked. */
+    private static final List<String> DIRECTORY_PROPERTIES =
+            List.of("library.leveldbjni.path", "org.xerial.snappy.tempdir", "ZstdTempFolder");
+
+    private static final String PLATFORM_ADVICE = "Check that Millrace supports this operating system and CPU";
+
+    private static boolean loaded;
+
+    private NativeLibraries() {}
+
+    /**
+     * Loads the libraries, once per process.
+     *
+     * @param preferred a directory that belongs to this broker; {@code java.io.tmpdir} is the fallback
+     * @throws StartupException if a library cannot be loaded
+     */
+    public static synchronized void load(Path preferred) {
+        if (loaded) {
+            return;
+        }
+        try {
+            Files.createDirectories(preferred);
+            deleteFilesIn(preferred); // left by a process that was killed while loading
+            Path temporary = Path.of(System.getProperty("java.io.tmpdir"));
+            if (allowsExecution(preferred)) {
+                loadFrom(preferred, PLATFORM_ADVICE);
+            } else if (allowsExecution(temporary)) {
+                Path directory = Files.createTempDirectory(temporary, "millrace-native");
+                loadFrom(directory, PLATFORM_ADVICE);
+                Files.delete(directory);
+            } else {
+                // This succeeds if the operator has installed the libraries in java.library.path.
+                loadFrom(
+                        preferred,
+                        "The data directory is mounted noexec, and java.io.tmpdir (" + temporary + ") is noexec or not"
+                                + " writable. Add -Djava.io.tmpdir=DIRECTORY to MILLRACE_JAVA_OPTS, with a writable"
+                                + " directory that allows execution");
+            }
+        } catch (IOException e) {
+            throw new StartupException("cannot unpack the native libraries: " + e, e);
+        }
+        loaded = true;
+    }
+
+    private static void loadFrom(Path directory, String advice) throws IOException {
+        List<String> unset = DIRECTORY_PROPERTIES.stream()
+                .filter(property -> System.getProperty(property) == null)
+                .toList();
+        unset.forEach(property ->
+                System.setProperty(property, directory.toAbsolutePath().toString()));
+        try {
+            GroupCommitJournal.loadNativeLibrary();
+            Compression.SNAPPY.load();
+            Compression.ZSTD.load();
+        } catch (LinkageError | CompressionUnavailableException e) {
+            Throwable cause = e instanceof CompressionUnavailableException ? e.getCause() : e;
+            throw new StartupException("cannot load a native library. " + advice + ". Cause: " + cause, e);
+        } finally {
+            unset.forEach(System::clearProperty);
+            deleteFilesIn(directory); // a loaded library stays mapped
+        }
+    }
+
+    /** On a {@code noexec} mount, access(2) denies execution regardless of the file's permissions. */
+    private static boolean allowsExecution(Path directory) {
+        try {
+            Path probe = Files.createTempFile(directory, "millrace-probe", null);
+            boolean allowed = probe.toFile().setExecutable(true) && Files.isExecutable(probe);
+            Files.delete(probe);
+            return allowed;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private static void deleteFilesIn(Path directory) throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
+            for (Path file : files.toList()) {
+                Files.deleteIfExists(file);
+            }
+        }
+    }
+}

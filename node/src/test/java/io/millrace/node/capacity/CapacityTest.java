@@ -1,0 +1,68 @@
+package io.millrace.node.capacity;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.node.error.ApiError;
+import org.junit.jupiter.api.Test;
+
+class CapacityTest {
+    private static final Owner EVE = new Owner("User:eve", false);
+    private static final Owner BOB = new Owner("User:bob", false);
+    private static final Owner ADMIN = new Owner("User:admin", true);
+    private static final ApiError FULL = new ApiError.TooManyGroups("g", 100);
+
+    private final Capacity capacity = new Capacity("things", 100);
+
+    @Test
+    void eachPrincipalGetsHalfOfWhatTheOthersLeaveAndSuperUsersGetTheRest() {
+        assertThat(takeAll(EVE)).isEqualTo(50);
+        assertThat(capacity.check(EVE, 1, FULL))
+                .hasValue(new ApiError.FairShareExceeded("things", "User:eve", 51, 50, FULL));
+        assertThat(capacity.tryAdd(BOB, 26)).isFalse();
+        assertThat(takeAll(BOB)).isEqualTo(25);
+        assertThat(takeAll(ADMIN)).isEqualTo(25);
+        assertThat(capacity.check(ADMIN, 1, FULL)).hasValue(FULL);
+        assertThat(capacity.check(EVE, 0, FULL)).isEmpty();
+        capacity.add(EVE, -50);
+        assertThat(capacity.usage()).isEqualTo(new CapacityUsage("things", 50, 100, "User:bob", 25));
+    }
+
+    @Test
+    void usageIsLowFrom80PercentOfAShareOrOfTheTotal() {
+        capacity.add(EVE, 39);
+        assertThat(capacity.usage().isLow()).isFalse();
+        capacity.add(EVE, 1);
+        assertThat(capacity.usage().isLow()).isTrue();
+        capacity.add(EVE, -40);
+        capacity.add(ADMIN, 79);
+        assertThat(capacity.usage().isLow()).isFalse();
+        capacity.add(Owner.NONE, 1);
+        assertThat(capacity.usage().isLow()).isTrue();
+    }
+
+    @Test
+    void registryReportsTheFullestCapacityOfEachName() {
+        CapacityRegistry registry = new CapacityRegistry();
+        registry.register(new Capacity("things", 100)::usage);
+        Runnable removal = registry.register(capacity::usage);
+        capacity.add(EVE, 3);
+        assertThat(registry.fullest()).containsExactly(capacity.usage());
+        removal.run();
+        assertThat(registry.fullest()).extracting(CapacityUsage::used).containsExactly(0L);
+    }
+
+    @Test
+    void onlyRequestMayExceedTheShareButNotTheTotal() {
+        assertThat(capacity.tryAddRequest(EVE, 80)).isTrue();
+        assertThat(capacity.tryAddRequest(EVE, 1)).isFalse();
+        assertThat(capacity.tryAddRequest(BOB, 21)).isFalse();
+    }
+
+    private int takeAll(Owner owner) {
+        int taken = 0;
+        while (capacity.tryAdd(owner, 1)) {
+            taken++;
+        }
+        return taken;
+    }
+}

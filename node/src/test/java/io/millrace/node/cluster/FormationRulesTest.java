@@ -1,0 +1,216 @@
+package io.millrace.node.cluster;
+
+import static io.millrace.node.cluster.SampleStatuses.bound;
+import static io.millrace.node.cluster.SampleStatuses.cluster;
+import static io.millrace.node.cluster.SampleStatuses.empty;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.millrace.controller.metadata.Endpoint;
+import io.millrace.node.cluster.FormationRules.Adopt;
+import io.millrace.node.cluster.FormationRules.Connect;
+import io.millrace.node.cluster.FormationRules.Form;
+import io.millrace.node.cluster.FormationRules.Refuse;
+import io.millrace.node.cluster.FormationRules.Step;
+import io.millrace.node.cluster.FormationRules.Wait;
+import io.millrace.node.storage.ClusterIdentity;
+import io.millrace.node.storage.ClusterRecord;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+class FormationRulesTest {
+    private static final Duration DELAY = Duration.ofSeconds(2);
+    private static final Duration LONG = Duration.ofHours(1);
+    private static final ClusterRecord OURS = cluster("ours", 10, Set.of(1, 2, 3), 1, 2, 3);
+    private static final ClusterRecord OTHER = cluster("other", 10, Set.of(7), 7);
+
+    private Set<Integer> seeds = Set.of(1, 2, 3);
+    private Set<Endpoint> securityMismatches = Set.of();
+
+    /** Returns the rules for a broker that can reach itself and these peers. */
+    private FormationRules rules(BrokerStatus self, BrokerStatus... peers) {
+        Set<Endpoint> seedAddresses = seeds.stream().map(SampleStatuses::http).collect(Collectors.toSet());
+        Set<Endpoint> contacts = new HashSet<>(seedAddresses);
+        self.cluster()
+                .ifPresent(
+                        known -> contacts.addAll(known.members().httpEndpoints().values()));
+        Map<Endpoint, BrokerStatus> responses =
+                Arrays.stream(peers).collect(Collectors.toMap(BrokerStatus::http, peer -> peer));
+        responses.putIfAbsent(self.http(), self);
+        return new FormationRules(self, !seeds.isEmpty(), seedAddresses, contacts, responses, securityMismatches);
+    }
+
+    private Step next(BrokerStatus self, BrokerStatus... peers) {
+        return rules(self, peers).next(LONG, DELAY);
+    }
+
+    private static String refusal(Step step) {
+        return ((Refuse) step).reason();
+    }
+
+    private static String waitReason(Step step) {
+        return step instanceof Connect connect ? connect.problem() : ((Wait) step).reason();
+    }
+
+    private static Connect connectTo(int... brokers) {
+        return new Connect(Arrays.stream(brokers).mapToObj(SampleStatuses::peer).toList(), true, "");
+    }
+
+    @Test
+    void oldMajorityIsFencedByEveryLaterRecovery() {
+        ClusterRecord recovered = new ClusterRecord(
+                OURS.identity().successor("second", 1).successor("third", 1),
+                cluster("third", 99, Set.of(1), 1, 2, 3).members());
+        assertThat(refusal(next(bound(2, OURS), bound(3, OURS, 3), bound(1, recovered))))
+                .contains("fenced", "third");
+        assertThat(next(bound(1, recovered), bound(2, OURS, 2, 3), bound(3, OURS, 2, 3)))
+                .isEqualTo(connectTo());
+    }
+
+    @Test
+    void identityWithoutReplacedClustersIsReadable() throws Exception {
+        String json = "{\"clusterId\":\"a\",\"initialVoters\":[1],\"bootstrapDirectoryIds\":[]}";
+        assertThat(BootstrapService.JSON.readValue(json, ClusterIdentity.class).replacedClusterIds())
+                .isEmpty();
+    }
+
+    @Test
+    void brokerWithoutSeedsBootstrapsAfterDelay() {
+        seeds = Set.of();
+        assertThat(rules(empty(1, 1)).next(DELAY.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
+        assertThat(rules(empty(1, 1)).next(DELAY, DELAY)).isEqualTo(new Form());
+    }
+
+    @Test
+    void lowestVoterOfMajorityBootstrapsAfterWaitingForOthers() {
+        FormationRules two = rules(empty(2, 1, 2, 3), empty(3, 1, 2, 3));
+        assertThat(two.next(FormationRules.WAIT_FOR_ALL.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
+        assertThat(two.next(FormationRules.WAIT_FOR_ALL, DELAY)).isEqualTo(new Form());
+        assertThat(next(empty(3, 1, 2, 3), empty(2, 1, 2, 3))).isInstanceOf(Wait.class);
+    }
+
+    @Test
+    void contactWithOtherSecuritySettingsPreventsABootstrap() {
+        securityMismatches = Set.of(SampleStatuses.http(9));
+        assertThat(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))).isEqualTo(new Form());
+        securityMismatches = Set.of(SampleStatuses.http(3));
+        assertThat(waitReason(next(empty(1, 1, 2, 3), empty(2, 1, 2, 3))))
+                .contains("security settings", SampleStatuses.http(3).toString());
+    }
+
+    @Test
+    void contactWithOtherSecuritySettingsDoesNotStopAnExistingCluster() {
+        securityMismatches = Set.of(SampleStatuses.http(3));
+        assertThat(next(bound(1, OURS), bound(2, OURS))).isEqualTo(connectTo(2));
+        assertThat(next(empty(1, 1, 2, 3), bound(2, OURS))).isEqualTo(new Adopt(OURS));
+    }
+
+    @Test
+    void bootstrapNeedsMajorityOfVotersAndOfSeeds() {
+        assertThat(waitReason(next(empty(1, 1)))).contains("no response from host-2:9192, host-3:9192");
+        seeds = Set.of(1, 4, 5);
+        assertThat(next(empty(1, 1, 2, 3), empty(4, 1, 2, 3), empty(5, 1, 2, 3)))
+                .isInstanceOf(Wait.class);
+    }
+
+    @Test
+    void onlyDirectoriesOfSupportingVotersAreRecordedAtBootstrap() {
+        FormationRules rules = rules(empty(1, 1, 2, 3), empty(2, 1, 2, 3), empty(3, 1, 2, 3), empty(4, 1, 2, 3));
+        assertThat(rules.isSupportedBy(List.of(empty(4, 1, 2, 3)))).isFalse();
+        List<BrokerStatus> supporters = List.of(empty(2, 1, 2, 3), empty(4, 1, 2, 3));
+        assertThat(rules.isSupportedBy(supporters)).isTrue();
+        assertThat(rules.newCluster("id", supporters).identity().bootstrapDirectoryIds())
+                .containsExactly("directory-1", "directory-2");
+    }
+
+    @Test
+    void emptyBrokerNeverBootstrapsWhilePeerBelongsToCluster() {
+        assertThat(next(empty(1, 1), empty(2, 1), bound(3, OURS))).isEqualTo(new Adopt(OURS));
+        assertThat(waitReason(next(empty(1, 1), empty(2, 1), bound(3, cluster("ours", 10, Set.of(1), 1, 2, 3)))))
+                .contains("the only metadata voter", "Restore the directory");
+    }
+
+    @Test
+    void emptyBrokerRefusesSeedsThatConflictWithItsConfiguration() {
+        assertThat(refusal(next(empty(1, 1), bound(2, OURS), bound(3, OTHER)))).contains("different clusters");
+        assertThat(refusal(next(empty(1, 1), bound(1, OURS)))).contains("broker id 1 is used by another broker");
+        BrokerStatus named = SampleStatuses.status(2, "blue", Set.of(1), Optional.of(OURS), 0);
+        assertThat(refusal(next(empty(1, 1), named))).contains("'blue'", "millrace.cluster.name");
+    }
+
+    @Test
+    void brokerConnectsOnlyToItsOwnCluster() {
+        seeds = Set.of(2, 3, 7);
+        assertThat(next(bound(1, OURS), bound(2, OURS, 2), bound(3, OURS), bound(7, OTHER, 7, 8, 9)))
+                .isEqualTo(connectTo(2, 3));
+    }
+
+    @Test
+    void silentContactDelaysARestartOnlyIfNoPeerIsServing() {
+        assertThat(rules(bound(1, OURS), bound(2, OURS, 2)).next(Duration.ZERO, DELAY))
+                .isEqualTo(connectTo(2));
+        FormationRules cold = rules(bound(1, OURS), bound(2, OURS));
+        assertThat(((Connect) cold.next(Duration.ZERO, DELAY)).checked()).isFalse();
+        assertThat(cold.next(FormationRules.WAIT_FOR_REFUSAL, DELAY)).isEqualTo(connectTo(2));
+    }
+
+    @Test
+    void onlyTheDuplicateThatIsLeftOutExits() {
+        assertThat(refusal(next(bound(1, OURS, 1, 2), SampleStatuses.otherProcess(bound(1, OURS, 1, 3)))))
+                .contains("broker id 1 is used");
+        assertThat(refusal(next(bound(1, OURS), bound(1, OURS, 1, 2, 3)))).contains("broker id 1 is used");
+        assertThat(next(bound(1, OURS, 1, 2, 3), bound(1, OURS))).isInstanceOf(Connect.class);
+    }
+
+    @Test
+    void brokerOfTheFirstReleaseIsRefused() throws Exception {
+        ObjectNode json = BootstrapService.JSON.valueToTree(bound(2, OURS));
+        json.remove(List.of("peer", "liveBrokers")).putArray("members");
+        BrokerStatus old = BootstrapService.JSON.treeToValue(json, BrokerStatus.class);
+
+        assertThat(refusal(next(bound(1, OURS), old))).contains("broker 2", "1.0.0", "stop all brokers");
+        assertThat(next(bound(1, OURS), old, bound(3, OURS, 3)))
+                .as("it cannot stop an upgraded cluster")
+                .isEqualTo(connectTo(3));
+    }
+
+    @Test
+    void seedOfAnotherClusterStopsOnlyBrokerThatKnowsNoPeers() {
+        seeds = Set.of(7);
+        assertThat(refusal(next(bound(2, cluster("ours", 10, Set.of(2), 2)), bound(7, OTHER, 7))))
+                .contains("cluster ours", "cluster other");
+        assertThat(waitReason(next(bound(2, OURS), bound(7, OTHER, 7)))).contains("belongs to cluster other");
+    }
+
+    @Test
+    void emptyBrokerWithoutSeedsNeitherBootstrapsNorReplacesRegisteredDirectory() {
+        seeds = Set.of();
+        assertThat(refusal(next(empty(1, 1), bound(2, OURS, 2, 3))))
+                .contains("If the configuration file is missing", "set millrace.cluster.seeds to host-2:9192");
+    }
+
+    @Test
+    void dataDirectoryOverridesConfigurationAfterBootstrap() {
+        seeds = Set.of(); // and metadata-voters = [1]
+        assertThat(waitReason(next(bound(1, OURS)))).contains("a majority of the metadata voters [1, 2, 3]");
+        assertThat(next(bound(2, OURS), bound(3, OURS))).isEqualTo(connectTo(3));
+        assertThat(((Connect) next(bound(1, OURS), empty(2, 1))).peers())
+                .as("broker 2 adopts the id first")
+                .isEmpty();
+    }
+
+    @Test
+    void newestCopyOfMembershipIsUsed() {
+        ClusterRecord before = cluster("ours", 5, Set.of(1), 1, 2);
+        ClusterRecord after = cluster("ours", 20, Set.of(3, 4, 5), 1, 2, 3, 4, 5);
+        assertThat(next(bound(1, before))).isEqualTo(connectTo());
+        assertThat(waitReason(next(bound(1, before), bound(2, after)))).contains("voters [3, 4, 5]");
+    }
+}

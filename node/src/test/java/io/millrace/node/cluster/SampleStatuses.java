@@ -1,0 +1,75 @@
+package io.millrace.node.cluster;
+
+import io.millrace.controller.metadata.Endpoint;
+import io.millrace.node.storage.ClusterIdentity;
+import io.millrace.node.storage.ClusterRecord;
+import io.millrace.node.storage.KnownMembers;
+import io.millrace.partition.raft.transport.PeerId;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** Sample values of {@link BrokerStatus}. */
+final class SampleStatuses {
+    private SampleStatuses() {}
+
+    static Endpoint http(int broker) {
+        return new Endpoint("host-" + broker, 9192);
+    }
+
+    /** Returns a broker with a new data directory. */
+    static BrokerStatus empty(int broker, Integer... configuredVoters) {
+        return status(broker, "millrace", Set.of(configuredVoters), Optional.empty(), 0);
+    }
+
+    /** Returns a broker of the given cluster, which reaches these serving brokers. */
+    static BrokerStatus bound(int broker, ClusterRecord cluster, Integer... members) {
+
+        return status(broker, "millrace", Set.of(1), Optional.of(cluster), members.length);
+    }
+
+    static BrokerStatus status(
+            int broker, String name, Set<Integer> voters, Optional<ClusterRecord> cluster, int liveBrokers) {
+        String node = broker + "-" + liveBrokers
+                + cluster.map(record -> record.identity().clusterId()).orElse("new");
+        return new BrokerStatus(
+                node,
+                broker,
+                "directory-" + broker,
+                name,
+                http(broker),
+                voters,
+                cluster,
+                Optional.of(peer(broker)),
+                liveBrokers);
+    }
+
+    static BrokerStatus otherProcess(BrokerStatus of) {
+        return new BrokerStatus(
+                "other",
+                of.brokerId(),
+                "other",
+                of.clusterName(),
+                of.http(),
+                of.configuredVoters(),
+                of.cluster(),
+                of.peer(),
+                of.liveBrokers());
+    }
+
+    static ClusterRecord cluster(String id, long metadataIndex, Set<Integer> voters, Integer... brokers) {
+        return new ClusterRecord(
+                new ClusterIdentity(id, Set.of(1), Set.of("directory-1")),
+                new KnownMembers(
+                        metadataIndex,
+                        voters,
+                        voters,
+                        Arrays.stream(brokers).collect(Collectors.toMap(Function.identity(), SampleStatuses::http))));
+    }
+
+    static PeerId peer(int broker) {
+        return new PeerId(broker, broker, "host-" + broker, 2651);
+    }
+}

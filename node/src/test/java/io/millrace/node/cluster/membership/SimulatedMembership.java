@@ -1,0 +1,311 @@
+package io.millrace.node.cluster.membership;
+
+import io.millrace.controller.metadata.MemberDecisions;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.node.cluster.membership.MemberState.Phase;
+import io.millrace.node.cluster.membership.MembershipRules.Incarnation;
+import io.millrace.node.cluster.membership.MembershipRules.LiveBroker;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Brokers that run the real {@link MembershipRules} and {@link MemberDecisions} in virtual time, on a model of the rest.
+ *
+ * <p>Akka gossips only over working links, and admits or removes a member only when all members that are not Down agree.
+ * The metadata group commits in any connected majority. Proposals, decisions and liveness arrive with random delays.
+ */
+final class SimulatedMembership {
+    private static final long STEP_MILLIS = 100;
+
+    private enum Status {
+        JOINING,
+        UP,
+        DOWN,
+        REMOVED
+    }
+
+    private record Entry(Status status, long upMillis) {
+        Entry merge(Entry other) {
+            return new Entry(Collections.max(List.of(status, other.status)), Math.min(upMillis, other.upMillis));
+        }
+    }
+
+    private static final Entry JOINING = new Entry(Status.JOINING, Long.MAX_VALUE);
+    private static final Entry DOWN = new Entry(Status.DOWN, Long.MAX_VALUE);
+
+    private static final class Node {
+        final Incarnation id;
+        final MembershipRules rules;
+        final Map<Incarnation, Entry> gossip =
+                new TreeMap<>(Comparator.comparingInt(Incarnation::brokerId).thenComparingLong(Incarnation::bootId));
+        final Map<Integer, LiveBroker> live = new TreeMap<>();
+        final Set<Incarnation> quarantined = new HashSet<>();
+        List<Incarnation> unreachable = List.of();
+        MemberState state = MemberState.BOOTING;
+
+        @Nullable MemberDecisions known;
+
+        long runningMillis;
+
+        Node(Incarnation id, RejoinPolicy policy) {
+            this.id = id;
+            this.rules = new MembershipRules(id, 1_000, 30_000, policy);
+        }
+
+        List<Incarnation> members(Status... statuses) {
+            return gossip.entrySet().stream()
+                    .filter(entry -> List.of(statuses).contains(entry.getValue().status))
+                    .map(Map.Entry::getKey)
+                    .toList();
+        }
+
+        boolean talksTo(Node other) {
+            return members(Status.JOINING, Status.UP).contains(other.id)
+                    && !unreachable.contains(other.id)
+                    && !quarantined.contains(other.id);
+        }
+
+        boolean isOldest() {
+            return gossip.entrySet().stream()
+                    .filter(entry -> entry.getValue().status != Status.REMOVED)
+                    .min(Comparator.comparingLong(entry -> entry.getValue().upMillis))
+                    .orElseThrow()
+                    .getKey()
+                    .equals(id);
+        }
+    }
+
+    /** The brokers that are paused, or killed until their restart. */
+    final Set<Integer> silent = new TreeSet<>();
+
+    final Set<Set<Integer>> cutLinks = new HashSet<>();
+
+    /** The brokers whose peer connections work although Akka's do not. */
+    final Set<Integer> blockedClusterPorts = new TreeSet<>();
+
+    /** The id of each broker that has restarted itself, in order. */
+    final List<Integer> restarts = new ArrayList<>();
+
+    MemberDecisions decisions = MemberDecisions.NONE;
+    boolean requestIsWaiting;
+    boolean redundant = true;
+
+    /** Plants a bug. */
+    UnaryOperator<MembershipRules.Plan> mutation = plan -> plan;
+
+    private final Random random;
+    private final Map<Integer, Node> nodes = new TreeMap<>();
+    private final List<MetadataCommand.MemberChange> proposals = new ArrayList<>();
+    private long nowMillis;
+    private long lastBootId;
+
+    SimulatedMembership(int size, Random random) {
+        this.random = random;
+        IntStream.rangeClosed(1, size).forEach(this::restart);
+    }
+
+    void restart(int brokerId) {
+        start(brokerId, RejoinPolicy.ALWAYS);
+    }
+
+    private void start(int brokerId, RejoinPolicy policy) {
+        silent.remove(brokerId);
+        nodes.put(brokerId, new Node(new Incarnation(brokerId, ++lastBootId), policy));
+    }
+
+    void quarantine(int observer, int subject) {
+        node(observer).quarantined.add(node(subject).id);
+    }
+
+    MemberState state(int brokerId) {
+        return node(brokerId).state;
+    }
+
+    List<Integer> controllers() {
+        return majority().stream().filter(id -> state(id).hostsController()).toList();
+    }
+
+    /** Returns the connected brokers that are a majority, or none. */
+    Set<Integer> majority() {
+        return nodes.keySet().stream()
+                .map(this::component)
+                .filter(part -> part.size() > nodes.size() / 2)
+                .findFirst()
+                .orElse(Set.of());
+    }
+
+    boolean hasAllLinks(int brokerId) {
+        return nodes.keySet().stream().allMatch(other -> isLinked(brokerId, other));
+    }
+
+    boolean isOneAkkaCluster() {
+        return nodes.values().stream()
+                .allMatch(node -> node.state.generation() == decisions.generation()
+                        && node.members(Status.UP).size() == nodes.size());
+    }
+
+    void run(long millis) {
+        Map<Integer, Set<Integer>> components =
+                nodes.keySet().stream().collect(Collectors.toMap(id -> id, this::component));
+        Set<Integer> majority = majority();
+        for (long end = nowMillis + millis; nowMillis < end; nowMillis += STEP_MILLIS) {
+            if (!majority.isEmpty() && random.nextBoolean()) {
+                proposals.forEach(change -> decisions = decisions.apply(change));
+                proposals.clear();
+            }
+            for (Node node : List.copyOf(nodes.values())) {
+                if (!silent.contains(node.id.brokerId())) {
+                    observe(node, components.getOrDefault(node.id.brokerId(), Set.of()));
+                    step(node, majority.contains(node.id.brokerId()));
+                    gossip(node);
+                }
+            }
+        }
+    }
+
+    private void observe(Node node, Set<Integer> component) {
+        nodes.forEach((id, other) -> {
+            if (random.nextBoolean()) {
+                node.live.compute(
+                        id,
+                        (key, old) -> component.contains(id)
+                                ? new LiveBroker(other.id, other.state, isLinked(node.id.brokerId(), id))
+                                : null);
+            }
+        });
+    }
+
+    private void step(Node node, boolean inMajority) {
+        node.runningMillis += STEP_MILLIS;
+        if (inMajority && random.nextBoolean()) {
+            node.known = decisions;
+        }
+        MemberDecisions known = node.known;
+        if (known == null) {
+            return;
+        }
+        node.live.put(node.id.brokerId(), new LiveBroker(node.id, stateOf(node), true));
+        List<Incarnation> others = node.members(Status.JOINING, Status.UP, Status.DOWN).stream()
+                .filter(member -> !member.equals(node.id))
+                .toList();
+        var metadata = new MembershipRules.Metadata(known, nodes.keySet(), nodes.keySet(), () -> redundant);
+        MembershipRules.Plan plan = mutation.apply(node.rules.step(
+                node.runningMillis,
+                new MembershipRules.Observation(metadata, List.copyOf(node.live.values()), others, node.quarantined)));
+        node.state = MemberState.decode(stateOf(node).encode());
+        node.unreachable = plan.unreachable();
+        plan.down().forEach(member -> node.gossip.merge(member, DOWN, Entry::merge));
+        plan.proposal().filter(change -> inMajority).ifPresent(proposals::add);
+        plan.join().ifPresent(sponsor -> join(node, node(sponsor.id().brokerId())));
+        if (plan.restart()) {
+            restarts.add(node.id.brokerId());
+            start(node.id.brokerId(), RejoinPolicy.AFTER_JOINING);
+        }
+    }
+
+    private MemberState stateOf(Node node) {
+        boolean up = node.members(Status.UP).contains(node.id);
+        Phase joined = up ? Phase.UP : Phase.JOINING;
+        return new MemberState(
+                "",
+                node.rules.generation(),
+                node.gossip.isEmpty() ? Phase.NOT_JOINED : joined,
+                up && node.rules.generation() > 0 && node.isOldest(),
+                requestIsWaiting,
+                node.live.values().stream().allMatch(LiveBroker::direct));
+    }
+
+    private void join(Node node, Node sponsor) {
+        if (sponsor.equals(node)) {
+            node.gossip.put(node.id, JOINING);
+        } else if (hasArtery(node, sponsor) && !sponsor.gossip.isEmpty()) {
+            sponsor.members(Status.JOINING, Status.UP, Status.DOWN).stream()
+                    .filter(member -> member.brokerId() == node.id.brokerId())
+                    .findFirst()
+                    .ifPresentOrElse(previous -> sponsor.gossip.merge(previous, DOWN, Entry::merge), () -> {
+                        sponsor.gossip.put(node.id, JOINING);
+                        node.gossip.putAll(sponsor.gossip);
+                    });
+        }
+    }
+
+    private void gossip(Node node) {
+        List<Incarnation> members = node.members(Status.JOINING, Status.UP);
+        if (members.isEmpty()) {
+            return;
+        }
+        Node other = node(members.get(random.nextInt(members.size())).brokerId());
+        if (!other.gossip.equals(node.gossip) && hasArtery(node, other) && node.talksTo(other) && other.talksTo(node)) {
+            node.gossip.forEach((member, entry) -> other.gossip.merge(member, entry, Entry::merge));
+            node.gossip.putAll(other.gossip);
+        }
+        boolean leads = Stream.concat(node.members(Status.UP).stream(), members.stream())
+                .findFirst()
+                .orElseThrow()
+                .equals(node.id);
+        if (leads
+                && !node.members(Status.JOINING, Status.DOWN).isEmpty()
+                && members.stream().allMatch(member -> agrees(member, node, members))) {
+            node.gossip.replaceAll((member, entry) -> switch (entry.status) {
+                case JOINING -> new Entry(Status.UP, nowMillis);
+                case DOWN -> new Entry(Status.REMOVED, entry.upMillis);
+                default -> entry;
+            });
+        }
+    }
+
+    private boolean agrees(Incarnation member, Node leader, List<Incarnation> members) {
+        Node node = node(member.brokerId());
+        return node.id.equals(member)
+                && node.gossip.equals(leader.gossip)
+                && Collections.disjoint(node.unreachable, members)
+                && Collections.disjoint(node.quarantined, members);
+    }
+
+    private boolean hasArtery(Node one, Node other) {
+        return isLinked(one.id.brokerId(), other.id.brokerId())
+                && Collections.disjoint(blockedClusterPorts, List.of(one.id.brokerId(), other.id.brokerId()));
+    }
+
+    private boolean isLinked(int one, int other) {
+        return !silent.contains(one)
+                && !silent.contains(other)
+                && (one == other || !cutLinks.contains(Set.of(one, other)));
+    }
+
+    private Set<Integer> component(int brokerId) {
+        Set<Integer> found = new TreeSet<>(Set.of(brokerId));
+        for (int round = 0; round < nodes.size(); round++) {
+            found.addAll(nodes.keySet().stream()
+                    .filter(id -> found.stream().anyMatch(known -> isLinked(known, id)))
+                    .toList());
+        }
+        return found;
+    }
+
+    private Node node(int brokerId) {
+        return Objects.requireNonNull(nodes.get(brokerId));
+    }
+
+    @Override
+    public String toString() {
+        return decisions + ", restarts " + restarts
+                + nodes.values().stream()
+                        .map(node -> "\n" + node.id + " " + node.state + " " + node.members(Status.UP))
+                        .collect(Collectors.joining());
+    }
+}

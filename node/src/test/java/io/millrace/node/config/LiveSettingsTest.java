@@ -1,0 +1,113 @@
+package io.millrace.node.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.controller.metadata.DynamicSettings;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+class LiveSettingsTest {
+    private final BrokerSettings startupSettings = SettingsLoader.load(
+            Optional.empty(),
+            Map.of(),
+            Map.of("millrace.reassignment.max-per-broker", "4", "millrace.max-request-size", "1 MiB"));
+    private DynamicSettings overrides = DynamicSettings.NONE;
+    private final LiveSettings live = new LiveSettings(startupSettings, () -> overrides);
+
+    private void override(OptionalInt broker, Map<String, String> settings) {
+        overrides = overrides.with(broker, new TreeMap<>(settings));
+    }
+
+    private ConfiguredValue value(String key) {
+        return ConfiguredValue.allOf(live.get().akka()).stream()
+                .filter(value -> value.key().equals(key))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Test
+    void startupSettingsApplyWithoutOverrides() {
+        assertThat(live.get()).isSameAs(startupSettings);
+        override(OptionalInt.of(2), Map.of("reassignment.max-per-broker", "9"));
+        assertThat(live.get()).as("an override for another broker").isSameAs(startupSettings);
+    }
+
+    @Test
+    void brokerOverrideBeatsClusterOverrideBeatsStartupSetting() {
+        override(
+                OptionalInt.empty(),
+                Map.of("reassignment.max-per-broker", "7", "replica-replacement-delay", "30 minutes"));
+        assertThat(live.controller().reassignments().perBrokerMax()).isEqualTo(7);
+        assertThat(live.controller().reassignments().replacementDelay()).isEqualTo(Duration.ofMinutes(30));
+        assertThat(value("millrace.reassignment.max-per-broker").origin()).isEqualTo(ConfiguredValue.Origin.DYNAMIC);
+        assertThat(value("millrace.reassignment.max-per-broker").location()).contains("all brokers");
+
+        override(OptionalInt.of(1), Map.of("reassignment.max-per-broker", "8"));
+        assertThat(live.controller().reassignments().perBrokerMax()).isEqualTo(8);
+        assertThat(value("millrace.reassignment.max-per-broker").location()).contains("broker 1");
+
+        override(OptionalInt.of(1), Map.of());
+        override(OptionalInt.empty(), Map.of("leader-balance.enabled", "off"));
+        assertThat(live.controller().reassignments().perBrokerMax()).isEqualTo(4);
+        assertThat(value("millrace.reassignment.max-per-broker").origin())
+                .isEqualTo(ConfiguredValue.Origin.COMMAND_LINE);
+        assertThat(live.controller().leaderBalance()).isEmpty();
+    }
+
+    @Test
+    void overridesThatConflictWithLocalConfigurationAreIgnored() {
+        override(OptionalInt.empty(), Map.of("reassignment.max-per-broker", "7"));
+        assertThat(live.get().reassignments().perBrokerMax()).isEqualTo(7);
+        override(OptionalInt.empty(), Map.of("reassignment.max-per-broker", "8", "max-message-size", "2 MiB"));
+        assertThat(live.get().reassignments().perBrokerMax()).isEqualTo(7);
+        override(OptionalInt.empty(), Map.of("reassignment.max-per-broker", "8"));
+        assertThat(live.get().reassignments().perBrokerMax()).isEqualTo(8);
+    }
+
+    @Test
+    void nonDynamicAndUnknownKeysAreIgnored() {
+        override(
+                OptionalInt.empty(),
+                Map.of("client.port", "1", "not-invented-yet", "2", "reassignment.max-per-broker", "8"));
+        assertThat(live.get().reassignments().perBrokerMax()).isEqualTo(8);
+        assertThat(live.get().clientListener().address().port()).isEqualTo(9092);
+    }
+
+    @Test
+    void errorForStaticSettingExplainsHowToSetIt() {
+        assertThat(live.validateName("reassignment.max-per-broker")).isEmpty();
+        assertThat(live.validateName("client.port"))
+                .contains(
+                        "client.port cannot be changed at runtime: set millrace.client.port in the configuration file,"
+                                + " as MILLRACE_CLIENT_PORT or as -Dmillrace.client.port, and restart the broker");
+        assertThat(live.validateName("client").orElseThrow()).startsWith("unknown broker setting client;");
+        assertThat(live.validateName("moves").orElseThrow())
+                .startsWith("unknown broker setting moves; the dynamic settings are auto-create-topics,");
+    }
+
+    @Test
+    void dynamicValueIsValidatedAsAtStartup() {
+        assertThat(live.validate(Map.of("reassignment.max-per-broker", "8"))).isEmpty();
+        assertThat(live.validate(Map.of("reassignment.max-per-broker", "0")))
+                .contains(
+                        "millrace.reassignment.max-per-broker is 0, but must be between 1 and 1000 (dynamic, for brokers)");
+        assertThat(live.validate(Map.of("retention-time", "soon")).orElseThrow())
+                .startsWith("millrace.retention-time cannot be read");
+        assertThat(live.validate(Map.of("max-message-size", "2 MiB")).orElseThrow())
+                .contains("max-request-size is smaller");
+    }
+
+    @Test
+    void everyDynamicKeyExistsInConfiguration() {
+        assertThat(ConfiguredValue.allOf(startupSettings.akka()).stream()
+                        .filter(ConfiguredValue::isLive)
+                        .map(ConfiguredValue::key))
+                .hasSize(27)
+                .contains("millrace.follower-read")
+                .doesNotContain("millrace.broker-id");
+    }
+}
