@@ -8,7 +8,7 @@ import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.coordinator.group.assign.AssignmentSpec;
 import io.millrace.coordinator.group.assign.Assignor;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;

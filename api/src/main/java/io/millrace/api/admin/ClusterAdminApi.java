@@ -15,7 +15,7 @@ import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.config.LiveSettings;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.LeaderView;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

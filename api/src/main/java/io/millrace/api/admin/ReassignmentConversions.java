@@ -12,7 +12,7 @@ import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.node.routing.ActiveReassignment;
 import io.millrace.node.routing.LeaderView;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.ListBrokersResponse;
 import io.millrace.protocol.v1.ListReassignmentsResponse;
 import io.millrace.protocol.v1.Move;

@@ -2,8 +2,8 @@ package io.millrace.api.fetch;
 
 import io.millrace.api.metadata.HighWatermarkCache;
 import io.millrace.node.routing.PartitionGateway;
-import io.millrace.node.routing.PartitionKey;
 import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.protocol.PartitionKey;
 
 /**
  * A cache of the offsets at which reads end: high watermarks and last stable offsets. It predicts whether a fetch will

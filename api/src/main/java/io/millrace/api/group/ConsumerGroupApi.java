@@ -16,7 +16,7 @@ import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;

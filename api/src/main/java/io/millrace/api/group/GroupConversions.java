@@ -5,7 +5,7 @@ import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.coordinator.group.state.MemberSettings;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.v1.CommittedOffset;
 import io.millrace.protocol.v1.DescribeGroupResponse;
 import io.millrace.protocol.v1.GroupMember;

@@ -9,6 +9,7 @@ import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.ExceptionMapper;
+import io.millrace.api.request.NamedPartition;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
 import io.millrace.api.transaction.TransactionalProducer;
@@ -179,7 +180,7 @@ public final class ProduceApi {
                 transaction.filter(TransactionalWrite::addPartition).isPresent();
         return context.sequenceGaps()
                 .track(
-                        new SequenceGaps.Key(topic, partition),
+                        new NamedPartition(topic, partition),
                         batches,
                         policy -> produce(
                                 request,

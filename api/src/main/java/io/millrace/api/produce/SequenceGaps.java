@@ -1,5 +1,6 @@
 package io.millrace.api.produce;
 
+import io.millrace.api.request.NamedPartition;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.producer.ProducerBatch;
@@ -37,14 +38,6 @@ final class SequenceGaps {
 
     private static final int PARTITIONS_MAX = 1_000;
 
-    record Key(String topic, int partition) implements Comparable<Key> {
-        @Override
-        public int compareTo(Key other) {
-            int order = Integer.compare(partition, other.partition);
-            return order != 0 ? order : topic.compareTo(other.topic);
-        }
-    }
-
     private record Gap(ProducerBatch failed, ApiError error, int successors) {
         boolean precedes(ProducerBatch batch) {
             int distance = (batch.baseSequence() - failed.baseSequence()) & Integer.MAX_VALUE;
@@ -56,10 +49,10 @@ final class SequenceGaps {
     }
 
     /** The first failed batch of each partition, oldest first. */
-    private final Map<Key, Gap> gaps = new LinkedHashMap<>();
+    private final Map<NamedPartition, Gap> gaps = new LinkedHashMap<>();
 
     /** The number of batches without an outcome. The limits on requests bound its size. */
-    private final Map<Key, Integer> inFlight = new HashMap<>();
+    private final Map<NamedPartition, Integer> inFlight = new HashMap<>();
 
     /** Whether a failure is missing from the gaps. Only a retry is then known to be its producer's oldest batch. */
     private boolean isIncomplete;
@@ -69,7 +62,8 @@ final class SequenceGaps {
     }
 
     /** Runs a write. Returns its outcome, which is a failed stage if the write throws. */
-    <T> CompletionStage<T> track(Key key, Bytes batches, Function<SequencePolicy, CompletionStage<T>> write) {
+    <T> CompletionStage<T> track(
+            NamedPartition key, Bytes batches, Function<SequencePolicy, CompletionStage<T>> write) {
         ProducerBatch batch = producerBatch(batches);
         CompletionStage<T> outcome;
         try {
@@ -100,7 +94,7 @@ final class SequenceGaps {
                 .whenComplete((result, thrown) -> onFinished(key));
     }
 
-    private synchronized SequencePolicy onStarted(Key key, ProducerBatch batch) {
+    private synchronized SequencePolicy onStarted(NamedPartition key, ProducerBatch batch) {
         Gap gap = gaps.get(key);
         boolean alone = inFlight.merge(key, 1, Integer::sum) == 1;
         boolean overtakes =
@@ -108,17 +102,17 @@ final class SequenceGaps {
         return alone && !overtakes ? SequencePolicy.KAFKA_RESUME : SequencePolicy.KAFKA;
     }
 
-    private synchronized void onFinished(Key key) {
+    private synchronized void onFinished(NamedPartition key) {
         inFlight.computeIfPresent(key, (same, count) -> count == 1 ? null : count - 1);
     }
 
-    private synchronized void onWritten(Key key, ProducerBatch batch) {
+    private synchronized void onWritten(NamedPartition key, ProducerBatch batch) {
         gaps.computeIfPresent(
                 key, (same, gap) -> gap.precedes(batch) || gap.failed().equals(batch) ? null : gap);
     }
 
     /** Returns the error to report. */
-    private synchronized ApiError onFailed(Key key, ProducerBatch batch, ApiError error) {
+    private synchronized ApiError onFailed(NamedPartition key, ProducerBatch batch, ApiError error) {
         Gap gap = gaps.get(key);
         if (gap != null && gap.precedes(batch)) {
             boolean outOfSequence =

@@ -3,7 +3,7 @@ package io.millrace.api.produce;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

@@ -18,7 +18,7 @@ import io.millrace.coordinator.share.state.ShareReply;
 import io.millrace.coordinator.share.state.ShareReply.Lease;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.v1.Settlement;

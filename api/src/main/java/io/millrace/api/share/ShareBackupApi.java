@@ -9,7 +9,7 @@ import io.millrace.coordinator.share.state.PortableShareState;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;

@@ -11,7 +11,7 @@ import io.millrace.coordinator.share.state.ShareCommand;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ResetOffsetsRequest;

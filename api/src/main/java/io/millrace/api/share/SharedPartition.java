@@ -1,6 +1,6 @@
 package io.millrace.api.share;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 
 /** A partition that a share group consumes, as the listeners see it. */
 public record SharedPartition(String topic, long topicId, int partition) {

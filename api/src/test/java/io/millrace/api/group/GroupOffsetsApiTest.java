@@ -7,7 +7,7 @@ import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;

@@ -2,6 +2,7 @@ package io.millrace.api.produce;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.api.request.NamedPartition;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.producer.SequencePolicy;
@@ -24,7 +25,7 @@ class SequenceGapsTest {
     private Optional<ApiError> reported(int partition, int epoch, int sequence, @Nullable ApiError outcome) {
         RecordBatchBuilder batch = new RecordBatchBuilder(1_000).producer(7, (short) epoch, sequence);
         assertThat(batch.tryAppend(0, null, null, List.of())).isTrue();
-        return gaps.track(new SequenceGaps.Key("orders", partition), batch.build(), policy -> {
+        return gaps.track(new NamedPartition("orders", partition), batch.build(), policy -> {
                     policies.add(policy);
                     if (outcome != null) {
                         throw outcome.asException();
@@ -90,7 +91,7 @@ class SequenceGapsTest {
         RecordBatchBuilder batch = new RecordBatchBuilder(1_000).producer(7, (short) 0, 0);
         assertThat(batch.tryAppend(0, null, null, List.of())).isTrue();
         CompletableFuture<String> first = new CompletableFuture<>();
-        var unused = gaps.track(new SequenceGaps.Key("orders", 0), batch.build(), policy -> first);
+        var unused = gaps.track(new NamedPartition("orders", 0), batch.build(), policy -> first);
 
         reported(0, 0, 1, OVERLOADED);
         first.cancel(false);

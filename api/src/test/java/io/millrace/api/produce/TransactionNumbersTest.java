@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;

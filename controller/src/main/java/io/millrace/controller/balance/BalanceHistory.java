@@ -1,5 +1,6 @@
 package io.millrace.controller.balance;
 
+import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -14,7 +15,7 @@ import java.util.stream.Collectors;
  * @param movedMillis the transfer time of each partition that is still in its cooldown
  */
 public record BalanceHistory(
-        boolean balancing, long brokersChangedMillis, long lastMoveMillis, Map<PartitionId, Long> movedMillis) {
+        boolean balancing, long brokersChangedMillis, long lastMoveMillis, Map<PartitionKey, Long> movedMillis) {
     public BalanceHistory {
         movedMillis = Map.copyOf(movedMillis);
     }
@@ -27,20 +28,20 @@ public record BalanceHistory(
         return new BalanceHistory(balancing, nowMillis, lastMoveMillis, movedMillis);
     }
 
-    public BalanceHistory withMoved(PartitionId partition, long nowMillis) {
-        Map<PartitionId, Long> more = new HashMap<>(movedMillis);
+    public BalanceHistory withMoved(PartitionKey partition, long nowMillis) {
+        Map<PartitionKey, Long> more = new HashMap<>(movedMillis);
         more.put(partition, nowMillis);
         return new BalanceHistory(balancing, brokersChangedMillis, nowMillis, more);
     }
 
     BalanceHistory afterCycle(boolean unbalanced, long cooldownCutoffMillis) {
-        Map<PartitionId, Long> kept = movedMillis.entrySet().stream()
+        Map<PartitionKey, Long> kept = movedMillis.entrySet().stream()
                 .filter(moved -> moved.getValue() > cooldownCutoffMillis)
                 .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
         return new BalanceHistory(unbalanced, brokersChangedMillis, lastMoveMillis, kept);
     }
 
-    boolean isInCooldown(PartitionId partition, long cooldownCutoffMillis) {
+    boolean isInCooldown(PartitionKey partition, long cooldownCutoffMillis) {
         Long moved = movedMillis.get(partition);
         return moved != null && moved > cooldownCutoffMillis;
     }

@@ -2,6 +2,7 @@ package io.millrace.controller.balance;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
@@ -31,13 +32,13 @@ public record BalancerInput(
     }
 
     /** Returns each partition's leader and load. If two brokers report the same partition, the newer report wins. */
-    public Map<PartitionId, LeaderReport> leaders() {
-        Map<PartitionId, LeaderReport> leaders = new HashMap<>();
+    public Map<PartitionKey, LeaderReport> leaders() {
+        Map<PartitionKey, LeaderReport> leaders = new HashMap<>();
         for (LoadReport report : reports.values()) {
             for (TopicLoad topic : report.load().topics()) {
                 for (PartitionLoad load : topic.partitions()) {
                     leaders.merge(
-                            new PartitionId(topic.topicId(), load.partition()),
+                            new PartitionKey(topic.topicId(), load.partition()),
                             new LeaderReport(report.load().brokerId(), load, report.receivedMillis()),
                             (one, other) -> other.receivedMillis() > one.receivedMillis() ? other : one);
                 }
@@ -58,19 +59,19 @@ public record BalancerInput(
     }
 
     /** Returns the leaders, ignoring the stale reports of unreachable brokers. */
-    private Map<PartitionId, LeaderReport> reachableLeaders() {
-        Map<PartitionId, LeaderReport> leaders = leaders();
+    private Map<PartitionKey, LeaderReport> reachableLeaders() {
+        Map<PartitionKey, LeaderReport> leaders = leaders();
         leaders.values().removeIf(leader -> !alive.contains(leader.broker()));
         return leaders;
     }
 
     /** Returns the number of partitions that no reachable broker reports leading. */
     public int offlinePartitions() {
-        Map<PartitionId, LeaderReport> leaders = reachableLeaders();
+        Map<PartitionKey, LeaderReport> leaders = reachableLeaders();
         int without = 0;
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                without += leaders.containsKey(new PartitionId(topic.id(), partition)) ? 0 : 1;
+                without += leaders.containsKey(new PartitionKey(topic.id(), partition)) ? 0 : 1;
             }
         }
         return without;

@@ -2,6 +2,7 @@ package io.millrace.controller.balance;
 
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -63,7 +64,7 @@ public final class LeaderBalancer {
      * @param preferred the preferred leader once any reassignment has completed
      */
     private record Candidate(
-            String topic, PartitionId id, int leader, List<Integer> targets, int preferred, double weight) {}
+            String topic, PartitionKey id, int leader, List<Integer> targets, int preferred, double weight) {}
 
     private record Step(Candidate partition, int to, double gain) {}
 
@@ -87,7 +88,7 @@ public final class LeaderBalancer {
     }
 
     private Plan plan() {
-        Map<PartitionId, BalancerInput.LeaderReport> led = input.leaders();
+        Map<PartitionKey, BalancerInput.LeaderReport> led = input.leaders();
         Optional<String> blockedReason = blockedReason(led);
         if (blockedReason.isPresent()) {
             return new Plan(
@@ -121,7 +122,7 @@ public final class LeaderBalancer {
 
     // Blocking conditions
 
-    private Optional<String> blockedReason(Map<PartitionId, BalancerInput.LeaderReport> led) {
+    private Optional<String> blockedReason(Map<PartitionKey, BalancerInput.LeaderReport> led) {
         for (int broker : brokersWithReplicas()) {
             if (!input.alive().contains(broker)) {
                 return Optional.of("broker " + broker + " cannot be reached");
@@ -141,7 +142,7 @@ public final class LeaderBalancer {
         }
         for (TopicMetadata topic : input.metadata().topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                BalancerInput.LeaderReport known = led.get(new PartitionId(topic.id(), partition));
+                BalancerInput.LeaderReport known = led.get(new PartitionKey(topic.id(), partition));
                 if (known == null) {
                     return Optional.of("partition " + topic.name() + "-" + partition + " has no leader");
                 } else if (known.load().laggingReplicas() > 0) {
@@ -161,7 +162,7 @@ public final class LeaderBalancer {
 
     // Weights
 
-    private void computeLoads(Map<PartitionId, BalancerInput.LeaderReport> led) {
+    private void computeLoads(Map<PartitionKey, BalancerInput.LeaderReport> led) {
         Set<Integer> full = input.brokersWithFullDisk();
         for (int broker : brokersWithReplicas()) {
             if (!input.draining().contains(broker) && !full.contains(broker)) {
@@ -181,7 +182,7 @@ public final class LeaderBalancer {
         requests = Math.max(requests, REQUESTS_PER_SECOND_MIN);
         for (TopicMetadata topic : input.metadata().topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                PartitionId id = new PartitionId(topic.id(), partition);
+                PartitionKey id = new PartitionKey(topic.id(), partition);
                 BalancerInput.LeaderReport known = led.get(id);
                 if (known == null || !loads.containsKey(known.broker())) {
                     continue;

@@ -1,9 +1,11 @@
 package io.millrace.controller.balance;
 
+import io.millrace.protocol.PartitionKey;
+
 /** A planned leadership transfer for one partition. */
 public record LeaderMove(String topic, long topicId, int partition, int from, int to, String reason) {
-    public PartitionId id() {
-        return new PartitionId(topicId, partition);
+    public PartitionKey id() {
+        return new PartitionKey(topicId, partition);
     }
 
     @Override

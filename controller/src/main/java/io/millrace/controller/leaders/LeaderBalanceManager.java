@@ -12,12 +12,12 @@ import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderBalancer;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.LoadReport;
-import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.protocol.PartitionKey;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -251,7 +251,7 @@ public final class LeaderBalanceManager {
         LeaderMove move = done.move;
         Optional<TransferFailure> failure = transfer.failure();
         // The cooldown also applies after a failed transfer.
-        history = history.withMoved(new PartitionId(move.topicId(), move.partition()), nowMillis.getAsLong());
+        history = history.withMoved(new PartitionKey(move.topicId(), move.partition()), nowMillis.getAsLong());
         outcomeLog.add(
                 move + ": " + move.reason(),
                 failure.map(reason -> "broker " + move.to() + ": " + reason.text())

@@ -1,9 +1,9 @@
 package io.millrace.controller.placement;
 
-import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
@@ -89,7 +89,7 @@ public final class Placement {
                         .filter(positions::containsKey)
                         .mapToInt(positions::get)
                         .toArray();
-                addLoad(here, weights.of(new PartitionId(topic.id(), number)));
+                addLoad(here, weights.of(new PartitionKey(topic.id(), number)));
             }
         }
         leaders = new PreferredLeaders(capacity, leaderCounts);

@@ -1,10 +1,10 @@
 package io.millrace.controller.placement;
 
-import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -73,8 +73,8 @@ public final class ReplicaBalancer {
 
     /** @param replicas the replicas in preferred leader order */
     private record Partition(TopicMetadata topic, int number, List<Integer> replicas, double weight) {
-        PartitionId id() {
-            return new PartitionId(topic.id(), number);
+        PartitionKey id() {
+            return new PartitionKey(topic.id(), number);
         }
     }
 
@@ -135,7 +135,7 @@ public final class ReplicaBalancer {
                 List<Integer> replicas = topic.targetReplicas(number);
                 anyInProgress |= !Set.copyOf(replicas).equals(Set.copyOf(topic.replicas(number)));
                 Partition partition =
-                        new Partition(topic, number, replicas, weights.of(new PartitionId(topic.id(), number)));
+                        new Partition(topic, number, replicas, weights.of(new PartitionKey(topic.id(), number)));
                 for (int id : replicas) {
                     BrokerUsage usage = usageByBroker.get(id);
                     if (usage != null) {

@@ -1,9 +1,9 @@
 package io.millrace.controller.placement;
 
 import io.millrace.controller.balance.BalancerInput;
-import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -25,19 +25,19 @@ public final class ReplicaWeights {
 
     private static final double BYTES_STORED_MIN = 10L << 30;
 
-    private final Map<PartitionId, BalancerInput.LeaderReport> reports;
-    private final Map<PartitionId, Double> byPartition;
+    private final Map<PartitionKey, BalancerInput.LeaderReport> reports;
+    private final Map<PartitionKey, Double> byPartition;
     private final double mean;
 
     private ReplicaWeights(
-            Map<PartitionId, BalancerInput.LeaderReport> reports, Map<PartitionId, Double> byPartition, double mean) {
+            Map<PartitionKey, BalancerInput.LeaderReport> reports, Map<PartitionKey, Double> byPartition, double mean) {
         this.reports = reports;
         this.byPartition = byPartition;
         this.mean = mean;
     }
 
     public static ReplicaWeights of(BalancerInput input) {
-        Map<PartitionId, BalancerInput.LeaderReport> reports = input.leaders();
+        Map<PartitionKey, BalancerInput.LeaderReport> reports = input.leaders();
         double written = 0;
         double stored = 0;
         for (BalancerInput.LeaderReport one : reports.values()) {
@@ -47,9 +47,9 @@ public final class ReplicaWeights {
         int partitions = input.metadata().topics().values().stream()
                 .mapToInt(TopicMetadata::partitionCount)
                 .sum();
-        Map<PartitionId, Double> weights = new HashMap<>();
+        Map<PartitionKey, Double> weights = new HashMap<>();
         double sum = 0;
-        for (Map.Entry<PartitionId, BalancerInput.LeaderReport> one : reports.entrySet()) {
+        for (Map.Entry<PartitionKey, BalancerInput.LeaderReport> one : reports.entrySet()) {
             PartitionLoad load = one.getValue().load();
             double share = (load.bytesInPerSecond() / Math.max(written, BYTES_PER_SECOND_MIN)
                             + load.sizeBytes() / Math.max(stored, BYTES_STORED_MIN))
@@ -60,18 +60,18 @@ public final class ReplicaWeights {
         return new ReplicaWeights(reports, weights, 1 + sum);
     }
 
-    double of(PartitionId partition) {
+    double of(PartitionKey partition) {
         return byPartition.getOrDefault(partition, 1.0);
     }
 
     /** Returns the write rate of each replica, or 0 if it is unknown. */
-    long bytesInPerSecond(PartitionId partition) {
+    long bytesInPerSecond(PartitionKey partition) {
         BalancerInput.LeaderReport leader = reports.get(partition);
         return leader == null ? 0 : leader.load().bytesInPerSecond();
     }
 
     /** Returns the size of each replica, or 0 if it is unknown. */
-    long sizeBytes(PartitionId partition) {
+    long sizeBytes(PartitionKey partition) {
         BalancerInput.LeaderReport leader = reports.get(partition);
         return leader == null ? 0 : leader.load().sizeBytes();
     }

@@ -7,6 +7,7 @@ import io.millrace.controller.Samples;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -67,10 +68,10 @@ class LeaderBalancerTest {
     @Example
     void busyPartitionsWeighMoreThanIdleOnes() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
-        List<PartitionId> onOne = cluster.partitions().stream()
+        List<PartitionKey> onOne = cluster.partitions().stream()
                 .filter(id -> cluster.leaders.getOrDefault(id, 0) == 1)
                 .toList();
-        Set<PartitionId> busy = Set.copyOf(onOne.subList(0, 3));
+        Set<PartitionKey> busy = Set.copyOf(onOne.subList(0, 3));
         LeaderBalancer.Plan plan = plan(cluster.balancerInput(id -> busy.contains(id) ? 20_000_000 : 0));
         assertThat(plan.moves()).isNotEmpty().first().satisfies(move -> {
             assertThat(move.from()).isEqualTo(1);
@@ -93,7 +94,7 @@ class LeaderBalancerTest {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         cluster.restart(2);
         BalanceHistory history = SETTLED;
-        for (PartitionId id : cluster.partitions()) {
+        for (PartitionKey id : cluster.partitions()) {
             history = history.withMoved(id, cluster.nowMillis - 1);
         }
         assertThat(LeaderBalancer.plan(cluster.balancerInput(id -> 0), history, SETTINGS)
@@ -111,7 +112,7 @@ class LeaderBalancerTest {
         cluster.restart(2);
         BalancerInput now = cluster.balancerInput(id -> 0);
         List<MetadataCommand.PartitionTarget> targets = new ArrayList<>();
-        for (PartitionId id : cluster.partitions()) {
+        for (PartitionKey id : cluster.partitions()) {
             List<Integer> replicas = cluster.topic().replicas(id.partition());
             if (replicas.contains(2)) {
                 int other = cluster.alive.stream()
@@ -207,7 +208,7 @@ class LeaderBalancerTest {
         assertThat(LeaderBalancer.plan(now, SETTLED.withBrokersChanged(now.nowMillis() - 29_999), SETTINGS)
                         .blockedReason())
                 .contains("a broker joined or left recently");
-        assertThat(LeaderBalancer.plan(now, SETTLED.withMoved(new PartitionId(99, 0), now.nowMillis()), SETTINGS)
+        assertThat(LeaderBalancer.plan(now, SETTLED.withMoved(new PartitionKey(99, 0), now.nowMillis()), SETTINGS)
                         .blockedReason())
                 .contains("broker 1 has not reported its load recently");
 
@@ -250,7 +251,7 @@ class LeaderBalancerTest {
             List<Integer> replicas = cluster.topic().replicas(id.partition());
             return replicas.get(random.nextInt(replicas.size()));
         });
-        Map<PartitionId, Long> load = new TreeMap<>(Comparator.comparingInt(PartitionId::partition));
+        Map<PartitionKey, Long> load = new TreeMap<>(Comparator.comparingInt(PartitionKey::partition));
         cluster.partitions().forEach(id -> load.put(id, (long) Math.exp(random.nextDouble() * 18)));
         BalancerInput input = cluster.balancerInput(id -> load.getOrDefault(id, 0L));
 
@@ -283,10 +284,10 @@ class LeaderBalancerTest {
     void balancingConvergesUnderNoisyShiftingLoad(@ForAll long seed) {
         Random random = new Random(seed);
         SimulatedLeaders cluster = new SimulatedLeaders(3 + random.nextInt(3), 20 + random.nextInt(60), 3);
-        Map<PartitionId, Double> mean = new HashMap<>();
+        Map<PartitionKey, Double> mean = new HashMap<>();
         skew(cluster, mean, random);
         BalanceHistory history = BalanceHistory.startedAt(cluster.nowMillis);
-        Map<PartitionId, List<Long>> moved = new HashMap<>();
+        Map<PartitionKey, List<Long>> moved = new HashMap<>();
         List<Long> moves = new ArrayList<>();
         long startMillis = cluster.nowMillis;
         for (int cycle = 1; cycle <= 180; cycle++) {
@@ -328,9 +329,9 @@ class LeaderBalancerTest {
      * Returns whether the cluster is balanced, or every transfer would leave the target about as loaded as the source
      * was.
      */
-    private static boolean isBalancedOrOptimal(SimulatedLeaders cluster, Map<PartitionId, Double> load) {
+    private static boolean isBalancedOrOptimal(SimulatedLeaders cluster, Map<PartitionKey, Double> load) {
         double all = load.values().stream().mapToDouble(Double::doubleValue).sum();
-        Map<PartitionId, Double> weights = new HashMap<>();
+        Map<PartitionKey, Double> weights = new HashMap<>();
         load.forEach((id, bytes) -> weights.put(id, 1.0 / load.size() + bytes / all));
         Map<Integer, Double> loads = new TreeMap<>();
         cluster.alive.forEach(broker -> loads.put(broker, 0.0));
@@ -346,8 +347,8 @@ class LeaderBalancerTest {
     }
 
     /** Assigns most of the load to a few partitions. */
-    private static void skew(SimulatedLeaders cluster, Map<PartitionId, Double> mean, Random random) {
-        List<PartitionId> order = new ArrayList<>(cluster.partitions());
+    private static void skew(SimulatedLeaders cluster, Map<PartitionKey, Double> mean, Random random) {
+        List<PartitionKey> order = new ArrayList<>(cluster.partitions());
         Collections.shuffle(order, random);
         for (int rank = 0; rank < order.size(); rank++) {
             mean.put(order.get(rank), 10_000_000.0 / (rank + 1));

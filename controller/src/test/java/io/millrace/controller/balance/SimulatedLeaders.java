@@ -5,6 +5,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.Placement;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -22,7 +23,7 @@ public final class SimulatedLeaders {
 
     public final ClusterMetadata metadata;
     public final NavigableSet<Integer> alive;
-    public final Map<PartitionId, Integer> leaders = new HashMap<>();
+    public final Map<PartitionKey, Integer> leaders = new HashMap<>();
     /** The brokers whose disks are full. */
     final Set<Integer> full = new TreeSet<>();
 
@@ -47,16 +48,16 @@ public final class SimulatedLeaders {
         return metadata.topic(TOPIC).orElseThrow();
     }
 
-    List<PartitionId> partitions() {
+    List<PartitionKey> partitions() {
         return IntStream.range(0, topic().partitionCount())
-                .mapToObj(partition -> new PartitionId(topic().id(), partition))
+                .mapToObj(partition -> new PartitionKey(topic().id(), partition))
                 .toList();
     }
 
     /** Simulates a restart by spreading the broker's leaderships over the other replicas. */
     void restart(int broker) {
         int[] given = new int[1];
-        for (PartitionId id : partitions()) {
+        for (PartitionKey id : partitions()) {
             List<Integer> others = topic().replicas(id.partition()).stream()
                     .filter(other -> other != broker)
                     .sorted()
@@ -72,11 +73,11 @@ public final class SimulatedLeaders {
     }
 
     /** Returns the balancer's input with a fresh report from every broker. */
-    public BalancerInput balancerInput(ToLongFunction<PartitionId> bytesPerSecond) {
+    public BalancerInput balancerInput(ToLongFunction<PartitionKey> bytesPerSecond) {
         TreeMap<Integer, LoadReport> reports = new TreeMap<>();
         for (int broker : alive) {
             List<PartitionLoad> led = new ArrayList<>();
-            for (PartitionId id : partitions()) {
+            for (PartitionKey id : partitions()) {
                 if (leaders.getOrDefault(id, 0) == broker) {
                     long bytes = bytesPerSecond.applyAsLong(id);
                     led.add(new PartitionLoad(id.partition(), 0, 0, bytes, 2 * bytes, bytes / 1_000));

@@ -3,11 +3,11 @@ package io.millrace.controller.placement;
 import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LoadReport;
-import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -51,7 +51,7 @@ final class RandomWeights {
         metadata.brokers().keySet().forEach(id -> loads.put(id, 0.0));
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int number = 0; number < topic.partitionCount(); number++) {
-                double weight = weights.of(new PartitionId(topic.id(), number));
+                double weight = weights.of(new PartitionKey(topic.id(), number));
                 topic.replicas(number).forEach(id -> loads.merge(id, weight / capacity(metadata, id), Double::sum));
             }
         }

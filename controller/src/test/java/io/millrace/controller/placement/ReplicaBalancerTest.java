@@ -7,7 +7,6 @@ import static io.millrace.controller.Samples.withCapacity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.Samples;
-import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
@@ -16,6 +15,7 @@ import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -372,7 +372,7 @@ class ReplicaBalancerTest {
                         .mapToDouble(loads::get)
                         .min()
                         .orElse(most);
-                assertThat(least + weights.of(new PartitionId(topic.id(), number)))
+                assertThat(least + weights.of(new PartitionKey(topic.id(), number)))
                         .as("%s-%d", topic.name(), number)
                         .isGreaterThanOrEqualTo(most - weights.mean() / 2 - 1e-9);
             }

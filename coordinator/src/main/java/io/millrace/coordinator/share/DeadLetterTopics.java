@@ -8,7 +8,7 @@ import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.PartitionLimit;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import java.time.Duration;
 import java.util.List;

@@ -17,7 +17,7 @@ import io.millrace.node.cluster.controller.ProducerIdManager;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionGateway;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Comparator;

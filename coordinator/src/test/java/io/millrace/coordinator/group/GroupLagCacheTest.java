@@ -6,7 +6,7 @@ import io.millrace.coordinator.group.GroupCoordinatorClient.ConsumedPartition;
 import io.millrace.coordinator.group.GroupCoordinatorClient.OffsetRange;
 import io.millrace.coordinator.group.GroupLagCache.GroupTopic;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

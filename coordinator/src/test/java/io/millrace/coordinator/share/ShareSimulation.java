@@ -15,7 +15,7 @@ import io.millrace.coordinator.share.state.ShareReply;
 import io.millrace.coordinator.simulation.RuntimeBug;
 import io.millrace.coordinator.simulation.SimulatedCoordinator;
 import io.millrace.coordinator.simulation.SimulatedNetwork;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

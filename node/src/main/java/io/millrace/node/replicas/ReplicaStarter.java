@@ -5,12 +5,13 @@ import akka.actor.typed.javadsl.Behaviors;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReservedAddresses;
 import io.millrace.partition.raft.transport.InboundFrame;
 import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -32,10 +33,10 @@ final class ReplicaStarter {
             int brokerId, MetadataView view, PeerTransport transport, PeerRouter replicas) {
         return Behaviors.setup(context -> {
             ReplicaStarter starter = new ReplicaStarter();
-            transport.register(GroupKey.NOT_RUNNING, context.getSelf()::tell);
+            transport.register(ReservedAddresses.NOT_RUNNING, context.getSelf()::tell);
             return Behaviors.receiveMessage(frame -> {
                 frame.release();
-                GroupKey group = frame.group();
+                PartitionKey group = frame.group();
                 String topic = starter.topicName(group.topicId(), view.current());
                 if (topic != null && group.partition() >= 0 && frame.bytes().remaining() <= FRAME_BYTES_MAX) {
                     try {

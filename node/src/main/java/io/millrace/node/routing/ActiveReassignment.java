@@ -3,6 +3,7 @@ package io.millrace.node.routing;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
 

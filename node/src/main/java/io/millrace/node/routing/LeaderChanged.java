@@ -1,5 +1,7 @@
 package io.millrace.node.routing;
 
+import io.millrace.protocol.PartitionKey;
+
 /**
  * A notification that the {@link LeaderView} has changed for a partition, or the route to its leader.
  *

@@ -12,6 +12,7 @@ import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
+import io.millrace.protocol.PartitionKey;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,5 +1,6 @@
 package io.millrace.node.routing;
 
+import io.millrace.protocol.PartitionKey;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;

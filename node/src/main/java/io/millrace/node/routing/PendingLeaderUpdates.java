@@ -1,6 +1,7 @@
 package io.millrace.node.routing;
 
 import io.millrace.node.routing.LeaderDirectory.Claim;
+import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;

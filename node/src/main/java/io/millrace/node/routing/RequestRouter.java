@@ -11,6 +11,7 @@ import io.millrace.node.error.ApiError;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.PartitionKey;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -10,6 +10,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.protocol.PartitionKey;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

@@ -1,5 +1,7 @@
 package io.millrace.node.routing;
 
+import io.millrace.protocol.PartitionKey;
+
 /** A factory of leader views for the tests of other packages. */
 public final class LeaderViews {
     private LeaderViews() {}

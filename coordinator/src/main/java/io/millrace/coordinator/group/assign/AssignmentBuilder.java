@@ -1,6 +1,6 @@
 package io.millrace.coordinator.group.assign;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;

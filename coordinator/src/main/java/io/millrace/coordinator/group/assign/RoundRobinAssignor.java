@@ -1,6 +1,6 @@
 package io.millrace.coordinator.group.assign;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;

@@ -1,6 +1,6 @@
 package io.millrace.coordinator.group.assign;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

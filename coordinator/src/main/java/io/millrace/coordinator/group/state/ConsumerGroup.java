@@ -2,7 +2,7 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;

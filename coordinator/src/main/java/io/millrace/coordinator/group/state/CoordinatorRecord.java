@@ -2,7 +2,7 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.node.capacity.Owner;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 
 /**
  * A record in a coordinator's log. Only the latest record for each group, member or offset counts. The log's prefix can

@@ -1,7 +1,7 @@
 package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicCommand;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

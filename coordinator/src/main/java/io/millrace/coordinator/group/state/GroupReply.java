@@ -3,7 +3,7 @@ package io.millrace.coordinator.group.state;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicReply;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.group.assign.AssignmentSpec;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import java.util.ArrayList;
 import java.util.Comparator;

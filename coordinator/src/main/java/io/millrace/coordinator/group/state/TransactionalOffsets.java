@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.coordinator.group.state.CoordinatorRecord.PendingOffset;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -9,7 +9,7 @@ import io.millrace.coordinator.share.state.ShareCommand.Acquire;
 import io.millrace.coordinator.share.state.ShareCommand.Action;
 import io.millrace.coordinator.share.state.ShareCommand.LeaseAction;
 import io.millrace.coordinator.share.state.ShareEffect.Outcome;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Collections;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.share.state.ShareReply.Stage;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

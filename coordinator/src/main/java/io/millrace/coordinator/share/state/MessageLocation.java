@@ -1,6 +1,6 @@
 package io.millrace.coordinator.share.state;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 
 /**
  * The identity of a message, and the place of its payload.

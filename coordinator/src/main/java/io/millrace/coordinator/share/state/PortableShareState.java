@@ -6,7 +6,7 @@ import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareMessages;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

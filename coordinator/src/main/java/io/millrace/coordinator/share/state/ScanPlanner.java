@@ -7,7 +7,7 @@ import io.millrace.coordinator.format.StoredShareMessages;
 import io.millrace.coordinator.format.StoredShareReset;
 import io.millrace.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;

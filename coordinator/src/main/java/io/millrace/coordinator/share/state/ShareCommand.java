@@ -1,7 +1,7 @@
 package io.millrace.coordinator.share.state;
 
-import io.millrace.node.routing.PartitionKey;
 import io.millrace.node.security.RunAs;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -2,8 +2,8 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.transfer.model.WriteId;
-import io.millrace.node.routing.PartitionKey;
 import io.millrace.node.security.RunAs;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import java.util.List;
 import java.util.function.LongFunction;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.share.state;
 
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 
 /** An unfinished message of a group, without its payload. Ordered by sequence. */
 final class TrackedMessage implements Comparable<TrackedMessage> {

@@ -1,6 +1,6 @@
 package io.millrace.coordinator.transaction.state;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.Collections;
 import java.util.Set;
 import java.util.SortedSet;

@@ -1,7 +1,7 @@
 package io.millrace.coordinator.transaction.state;
 
 import io.millrace.coordinator.runtime.Effect;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.TransactionMarker;
 import java.util.Optional;

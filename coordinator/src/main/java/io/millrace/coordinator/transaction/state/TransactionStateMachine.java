@@ -14,7 +14,7 @@ import io.millrace.coordinator.transaction.state.TransactionMetadata.Transaction
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.TransactionMarker;
 import java.util.ArrayList;
 import java.util.HashMap;

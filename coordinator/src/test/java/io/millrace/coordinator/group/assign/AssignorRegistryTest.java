@@ -2,7 +2,7 @@ package io.millrace.coordinator.group.assign;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
 import io.millrace.node.security.Authorizer;
+import io.millrace.protocol.PartitionKey;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.millrace.coordinator.group.state;
 
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.HashMap;
 import java.util.Map;
 

@@ -3,7 +3,7 @@ package io.millrace.coordinator.group.state;
 import static io.millrace.coordinator.group.state.SimulatedMembers.GROUP;
 
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;

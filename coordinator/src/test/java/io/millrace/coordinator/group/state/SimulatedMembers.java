@@ -1,7 +1,7 @@
 package io.millrace.coordinator.group.state;
 
 import io.millrace.node.error.ApiError;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;

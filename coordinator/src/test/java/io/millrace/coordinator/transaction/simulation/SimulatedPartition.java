@@ -3,7 +3,6 @@ package io.millrace.coordinator.transaction.simulation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.millrace.coordinator.simulation.SimulatedNetwork;
-import io.millrace.node.routing.PartitionKey;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.partition.producer.ProducerBatch;
@@ -16,6 +15,7 @@ import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.fetch.CommittedBatches;
 import io.millrace.partition.replica.produce.ProducerBatches;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.TransactionMarker;

@@ -2,7 +2,7 @@ package io.millrace.coordinator.transaction.simulation;
 
 import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -3,7 +3,7 @@ package io.millrace.coordinator.transaction.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.transaction.state.Participation.Status;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

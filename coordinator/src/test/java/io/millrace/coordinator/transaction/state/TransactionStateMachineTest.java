@@ -13,7 +13,7 @@ import io.millrace.coordinator.transaction.state.TransactionEffect.PartitionMark
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiError.TransactionAborted.Cause;
-import io.millrace.node.routing.PartitionKey;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.TransactionMarker;
 import java.util.ArrayList;
 import java.util.HashMap;

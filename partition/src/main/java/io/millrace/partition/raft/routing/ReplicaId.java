@@ -1,5 +1,6 @@
 package io.millrace.partition.raft.routing;
 
+import io.millrace.protocol.PartitionKey;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -35,8 +36,8 @@ public record ReplicaId(String topic, long topicId, int partition, int brokerId)
         return topic.substring(0, Math.min(topic.length(), GROUP_TOPIC_LENGTH_MAX)) + "-" + partition + "~" + topicId;
     }
 
-    public GroupKey groupKey() {
-        return new GroupKey(topicId, partition);
+    public PartitionKey groupKey() {
+        return new PartitionKey(topicId, partition);
     }
 
     /** Returns the sharded entity id, such as {@code orders-0~17@2}. */

@@ -1,6 +1,6 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.protocol.PartitionKey;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,7 +11,7 @@ import java.util.List;
  * @param from the broker that created the frame
  * @param relays the number of brokers that have relayed it
  */
-record FrameHeader(int from, int to, int relays, GroupKey group) {
+record FrameHeader(int from, int to, int relays, PartitionKey group) {
     static final int BYTES = 21;
 
     /** Returns this header followed by the message. */
@@ -38,6 +38,6 @@ record FrameHeader(int from, int to, int relays, GroupKey group) {
                 frame.getInt(),
                 frame.getInt(),
                 Byte.toUnsignedInt(frame.get()),
-                new GroupKey(frame.getLong(), frame.getInt()));
+                new PartitionKey(frame.getLong(), frame.getInt()));
     }
 }

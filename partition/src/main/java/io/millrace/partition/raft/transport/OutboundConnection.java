@@ -1,7 +1,8 @@
 package io.millrace.partition.raft.transport;
 
 import io.millrace.partition.net.EventLoops;
-import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.routing.ReservedAddresses;
+import io.millrace.protocol.PartitionKey;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
@@ -66,12 +67,12 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     }
 
     /** Returns the bytes that wait in this group's lane. Thread-safe. */
-    long queuedBytes(GroupKey group) {
+    long queuedBytes(PartitionKey group) {
         return queue.bytes(group);
     }
 
     /** Queues a frame in this group's lane. The heap buffers are read later. Thread-safe. */
-    void send(GroupKey group, List<ByteBuffer> frame) {
+    void send(PartitionKey group, List<ByteBuffer> frame) {
         queue.add(group, frame);
         scheduleWrite();
     }
@@ -126,7 +127,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
 
     private void sendHandshake() {
         handshakeSent = true;
-        send(GroupKey.ACTORS, List.of(handshake.toFrame()));
+        send(ReservedAddresses.ACTORS, List.of(handshake.toFrame()));
     }
 
     @Override
@@ -159,7 +160,7 @@ final class OutboundConnection extends ChannelInboundHandlerAdapter {
     /** Sends an empty frame, unless other frames are waiting. Any bytes make the peer respond. */
     void ping() {
         if (isEstablished() && queue.bytes() == 0) {
-            send(GroupKey.ACTORS, List.of());
+            send(ReservedAddresses.ACTORS, List.of());
         }
     }
 

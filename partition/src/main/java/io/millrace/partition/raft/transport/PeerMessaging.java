@@ -14,7 +14,7 @@ import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
 import akka.serialization.Serializers;
 import io.millrace.partition.net.RateLimitedLog;
-import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.routing.ReservedAddresses;
 import java.io.NotSerializableException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -85,7 +85,7 @@ public final class PeerMessaging extends ActorRefResolver {
             return Behaviors.same();
         });
         ActorRef<InboundFrame> inbox = system.systemActorOf(behavior, "peer-inbox", Props.empty());
-        connections.register(GroupKey.ACTORS, new FrameReceiver() {
+        connections.register(ReservedAddresses.ACTORS, new FrameReceiver() {
             @Override
             public void onFrame(InboundFrame frame) {
                 inbox.tell(frame);
@@ -142,7 +142,8 @@ public final class PeerMessaging extends ActorRefResolver {
     public static <T> boolean tryTell(ActorRef<T> to, T message, int bytes) {
         if (bytes > SMALL_MESSAGE_BYTES
                 && to instanceof PeerRef<T> remote
-                && remote.messaging().connections.queuedBytes(remote.brokerId(), GroupKey.ACTORS) >= WINDOW_BYTES) {
+                && remote.messaging().connections.queuedBytes(remote.brokerId(), ReservedAddresses.ACTORS)
+                        >= WINDOW_BYTES) {
             return false;
         }
         to.tell(message);
@@ -193,7 +194,7 @@ public final class PeerMessaging extends ActorRefResolver {
     private void send(PeerRoute route, List<ByteBuffer> frame) {
         connections.send(
                 route,
-                new FrameHeader(connections.self().brokerId(), route.peer().brokerId(), 0, GroupKey.ACTORS),
+                new FrameHeader(connections.self().brokerId(), route.peer().brokerId(), 0, ReservedAddresses.ACTORS),
                 frame);
     }
 

@@ -1,6 +1,7 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.routing.ReservedAddresses;
+import io.millrace.protocol.PartitionKey;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -22,7 +23,7 @@ final class ReceiverRegistry {
     private static final int RESERVE_BYTES = 8 * 1024;
 
     private final long bytesMax;
-    private final Map<GroupKey, Registration> registrations = new ConcurrentHashMap<>();
+    private final Map<PartitionKey, Registration> registrations = new ConcurrentHashMap<>();
     private final AtomicLong totalBytes = new AtomicLong();
 
     /** @param bytesMax the limit for all members; it can be exceeded by one frame, the reserves and actor messages */
@@ -30,23 +31,24 @@ final class ReceiverRegistry {
         this.bytesMax = bytesMax;
     }
 
-    void register(GroupKey group, FrameReceiver receiver) {
-        Registration replaced = registrations.put(group, new Registration(receiver, group.equals(GroupKey.ACTORS)));
+    void register(PartitionKey group, FrameReceiver receiver) {
+        Registration replaced =
+                registrations.put(group, new Registration(receiver, group.equals(ReservedAddresses.ACTORS)));
         if (replaced != null) {
             replaced.close();
         }
     }
 
-    void unregister(GroupKey group, FrameReceiver receiver) {
+    void unregister(PartitionKey group, FrameReceiver receiver) {
         Registration current = registrations.get(group);
         if (current != null && current.receiver.equals(receiver) && registrations.remove(group, current)) {
             current.close();
         }
     }
 
-    @Nullable Registration find(GroupKey group) {
+    @Nullable Registration find(PartitionKey group) {
         Registration member = registrations.get(group);
-        return member != null || group.topicId() < 0 ? member : registrations.get(GroupKey.NOT_RUNNING);
+        return member != null || group.topicId() < 0 ? member : registrations.get(ReservedAddresses.NOT_RUNNING);
     }
 
     void notifyReachability(int brokerId, boolean reachable) {

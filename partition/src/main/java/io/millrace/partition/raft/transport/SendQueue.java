@@ -1,6 +1,6 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.protocol.PartitionKey;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -43,11 +43,11 @@ final class SendQueue {
     }
 
     /** Returns the bytes in the lane of this group. */
-    long bytes(GroupKey group) {
+    long bytes(PartitionKey group) {
         return laneOf(group).bytes.get();
     }
 
-    private Lane laneOf(GroupKey group) {
+    private Lane laneOf(PartitionKey group) {
         if (group.topicId() > 0) {
             return partitions;
         }
@@ -55,7 +55,7 @@ final class SendQueue {
     }
 
     /** @param message heap buffers that are read later */
-    void add(GroupKey group, List<ByteBuffer> message) {
+    void add(PartitionKey group, List<ByteBuffer> message) {
         ByteBuffer[] parts = new ByteBuffer[1 + message.size()];
         int bytes = 0;
         for (int i = 0; i < message.size(); i++) {

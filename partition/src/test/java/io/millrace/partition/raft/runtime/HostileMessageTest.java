@@ -27,7 +27,6 @@ import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -40,6 +39,7 @@ import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.partition.raft.transport.PeerTransport;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.protocol.PartitionKey;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
@@ -210,7 +210,7 @@ class HostileMessageTest {
     /** Delivers a frame on the connection of broker 2, and returns why it was rejected, or an empty string. */
     private String rejectionOf(ByteBuffer bytes) {
         Frame frame = new Frame(
-                new GroupKey(1, 0), PEER.value(), bytes, new CompletableFuture<>(), new CompletableFuture<>());
+                new PartitionKey(1, 0), PEER.value(), bytes, new CompletableFuture<>(), new CompletableFuture<>());
         network.receiver.join().onFrame(frame);
         status();
         assertThat(frame.released()).isDone();
@@ -238,7 +238,7 @@ class HostileMessageTest {
     }
 
     private record Frame(
-            GroupKey group,
+            PartitionKey group,
             int brokerId,
             ByteBuffer bytes,
             CompletableFuture<Boolean> released,
@@ -266,12 +266,12 @@ class HostileMessageTest {
         }
 
         @Override
-        public void register(GroupKey group, FrameReceiver member) {
+        public void register(PartitionKey group, FrameReceiver member) {
             receiver.complete(member);
         }
 
         @Override
-        public void unregister(GroupKey group, FrameReceiver member) {}
+        public void unregister(PartitionKey group, FrameReceiver member) {}
 
         @Override
         public boolean send(ReplicaId to, ReplicaMessage message) {

@@ -24,7 +24,6 @@ import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -34,6 +33,7 @@ import io.millrace.partition.raft.transport.PeerRejections;
 import io.millrace.partition.raft.transport.PeerTransport;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.protocol.PartitionKey;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -239,12 +239,12 @@ class QuiescedMemberTest {
         }
 
         @Override
-        public void register(GroupKey group, FrameReceiver member) {
+        public void register(PartitionKey group, FrameReceiver member) {
             receiver.complete(member);
         }
 
         @Override
-        public void unregister(GroupKey group, FrameReceiver member) {
+        public void unregister(PartitionKey group, FrameReceiver member) {
             unregistered.complete(member);
         }
     }

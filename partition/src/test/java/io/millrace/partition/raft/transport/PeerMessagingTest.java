@@ -12,8 +12,8 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
-import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReservedAddresses;
 import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -121,7 +121,7 @@ class PeerMessagingTest {
         long bootId = two.peer.id().bootId();
         one.messaging.refTo(PeerFixtures.id(2, 1), "inbox").tell("through a reference to an earlier run");
         sendFrame(epoch, bootId - 1, "for an earlier run");
-        one.peer.connections.send(2, GroupKey.ACTORS, List.of(ByteBuffer.allocate(3)));
+        one.peer.connections.send(2, ReservedAddresses.ACTORS, List.of(ByteBuffer.allocate(3)));
         sendFrame(epoch + 1, bootId, "first");
         sendFrame(epoch, bootId, "overtaken");
         sendFrame(epoch + 1, bootId, "second");
@@ -139,7 +139,9 @@ class PeerMessagingTest {
         LengthPrefixed.putString(frame, "inbox");
         LengthPrefixed.putString(frame.putInt(serializer.identifier()), "");
         one.peer.connections.send(
-                2, GroupKey.ACTORS, List.of(frame.put(serializer.toBinary(text)).flip()));
+                2,
+                ReservedAddresses.ACTORS,
+                List.of(frame.put(serializer.toBinary(text)).flip()));
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.millrace.broker.listener.kafka.admin;
 import io.millrace.api.Apis;
 import io.millrace.api.admin.ClusterAdminApi;
 import io.millrace.api.inspection.InspectionApi;
+import io.millrace.api.request.NamedPartition;
 import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.kafka.admin.EntryError.Refusal;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
@@ -59,19 +60,19 @@ final class PartitionHandlers {
 
     CompletionStage<DescribeLogDirsResponseData> describeLogDirs(
             DescribeLogDirsRequestData data, KafkaRequest request) {
-        Predicate<PartitionEntry> selected = data.topics() == null
+        Predicate<NamedPartition> selected = data.topics() == null
                 ? any -> true
-                : PartitionEntry.of(data.topics(), DescribableLogDirTopic::topic, DescribableLogDirTopic::partitions)
+                : PartitionEntries.of(data.topics(), DescribableLogDirTopic::topic, DescribableLogDirTopic::partitions)
                         ::contains;
         return inspection
                 .localReplicas(
-                        (topic, partition) -> selected.test(new PartitionEntry(topic, partition)), request.context())
+                        (topic, partition) -> selected.test(new NamedPartition(topic, partition)), request.context())
                 .thenApply(local -> new DescribeLogDirsResponseData()
                         .setResults(List.of(new DescribeLogDirsResult()
                                 .setLogDir(local.directory().toString())
                                 .setTotalBytes(local.totalBytes())
                                 .setUsableBytes(local.freeBytes())
-                                .setTopics(PartitionEntry.byTopic(
+                                .setTopics(PartitionEntries.byTopic(
                                         local.replicas().stream()
                                                 .map(PartitionHandlers::replica)
                                                 .toList(),
@@ -90,11 +91,11 @@ final class PartitionHandlers {
     }
 
     CompletionStage<ElectLeadersResponseData> electLeaders(ElectLeadersRequestData data, KafkaRequest request) {
-        Collection<PartitionEntry> partitions = data.topicPartitions() == null
+        Collection<NamedPartition> partitions = data.topicPartitions() == null
                 ? admin.partitionsWithoutPreferredLeader(request.context()).stream()
-                        .map(one -> new PartitionEntry(one.topic(), one.partition()))
+                        .map(one -> new NamedPartition(one.topic(), one.partition()))
                         .toList()
-                : PartitionEntry.of(data.topicPartitions(), TopicPartitions::topic, TopicPartitions::partitions);
+                : PartitionEntries.of(data.topicPartitions(), TopicPartitions::topic, TopicPartitions::partitions);
         return new EntryRunner(request, data.timeoutMs())
                 .change(
                         partitions,
@@ -102,12 +103,12 @@ final class PartitionHandlers {
                         PartitionHandlers::elected)
                 .thenApply(results -> new ElectLeadersResponseData()
                         .setReplicaElectionResults(
-                                PartitionEntry.byTopic(results, (name, elected) -> new ReplicaElectionResult()
+                                PartitionEntries.byTopic(results, (name, elected) -> new ReplicaElectionResult()
                                         .setTopic(name)
                                         .setPartitionResult(elected))));
     }
 
-    private CompletionStage<Void> elect(PartitionEntry entry, byte type, RequestContext context) {
+    private CompletionStage<Void> elect(NamedPartition entry, byte type, RequestContext context) {
         if (type != ElectionType.PREFERRED.value) {
             throw admin.hasLeader(entry.topic(), entry.partition(), context)
                     ? new Refusal(Errors.ELECTION_NOT_NEEDED, "The partition has a leader.")
@@ -123,7 +124,7 @@ final class PartitionHandlers {
                 });
     }
 
-    private static Map.Entry<String, PartitionResult> elected(PartitionEntry entry, EntryError error) {
+    private static Map.Entry<String, PartitionResult> elected(NamedPartition entry, EntryError error) {
         boolean alreadyLeads = error.cause() instanceof ApiError.LeaderNotTransferred failed && failed.alreadyLeader();
         EntryError mapped = alreadyLeads
                 ? error.mapping(ApiError.LeaderNotTransferred.class, Errors.ELECTION_NOT_NEEDED)
@@ -164,7 +165,7 @@ final class PartitionHandlers {
                         .setAllowReplicationFactorChange(mayResize)
                         .setErrorMessage(null)
                         .setResponses(
-                                PartitionEntry.byTopic(results, (name, partitions) -> new ReassignableTopicResponse()
+                                PartitionEntries.byTopic(results, (name, partitions) -> new ReassignableTopicResponse()
                                         .setName(name)
                                         .setPartitions(partitions))));
     }
@@ -225,22 +226,23 @@ final class PartitionHandlers {
 
     CompletionStage<ListPartitionReassignmentsResponseData> listReassignments(
             ListPartitionReassignmentsRequestData data, KafkaRequest request) {
-        Predicate<PartitionEntry> selected = data.topics() == null
+        Predicate<NamedPartition> selected = data.topics() == null
                 ? any -> true
-                : PartitionEntry.of(
+                : PartitionEntries.of(
                         data.topics(),
                         ListPartitionReassignmentsTopics::name,
                         ListPartitionReassignmentsTopics::partitionIndexes)::contains;
         return admin.listReassignments(ListReassignmentsRequest.getDefaultInstance(), request.context())
                 .thenApply(listed -> listed.getReassignmentsList().stream()
-                        .filter(one -> selected.test(new PartitionEntry(one.getTopic(), one.getPartition())))
+                        .filter(one -> selected.test(new NamedPartition(one.getTopic(), one.getPartition())))
                         .map(one -> Map.entry(one.getTopic(), ongoing(one)))
                         .toList())
                 .thenApply(results -> new ListPartitionReassignmentsResponseData()
                         .setErrorMessage(null)
-                        .setTopics(PartitionEntry.byTopic(results, (name, partitions) -> new OngoingTopicReassignment()
-                                .setName(name)
-                                .setPartitions(partitions))));
+                        .setTopics(
+                                PartitionEntries.byTopic(results, (name, partitions) -> new OngoingTopicReassignment()
+                                        .setName(name)
+                                        .setPartitions(partitions))));
     }
 
     /** As in Kafka, the replicas are the target followed by the ones that are being removed. */

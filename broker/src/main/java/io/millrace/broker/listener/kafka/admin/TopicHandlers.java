@@ -305,8 +305,8 @@ final class TopicHandlers {
                                 .deleteRecords(deletion, context)
                                 .thenApply(done -> truncated(deletion, done.getLogStartOffset(), EntryError.NONE)),
                         (deletion, error) -> truncated(deletion, -1, error))
-                .thenApply(
-                        results -> PartitionEntry.byTopic(results, (name, partitions) -> new DeleteRecordsTopicResult()
+                .thenApply(results ->
+                        PartitionEntries.byTopic(results, (name, partitions) -> new DeleteRecordsTopicResult()
                                 .setName(name)
                                 .setPartitions(new DeleteRecordsPartitionResultCollection(partitions.iterator()))))
                 .thenApply(topics -> new DeleteRecordsResponseData()

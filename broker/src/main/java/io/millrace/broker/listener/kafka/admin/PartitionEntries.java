@@ -1,5 +1,6 @@
 package io.millrace.broker.listener.kafka.admin;
 
+import io.millrace.api.request.NamedPartition;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -11,20 +12,16 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** A partition as a request names it. It has not been validated. */
-record PartitionEntry(String topic, int partition) implements Comparable<PartitionEntry> {
-    @Override
-    public int compareTo(PartitionEntry other) {
-        int order = Integer.compare(partition, other.partition);
-        return order != 0 ? order : topic.compareTo(other.topic);
-    }
+/** Conversions between the lists of topics in Kafka's messages and lists of partitions. */
+final class PartitionEntries {
+    private PartitionEntries() {}
 
     /** Returns the distinct partitions of a request's topics, in order. */
-    static <T> Set<PartitionEntry> of(
+    static <T> Set<NamedPartition> of(
             Collection<T> topics, Function<T, String> name, Function<T, List<Integer>> partitions) {
         return topics.stream()
                 .flatMap(topic ->
-                        partitions.apply(topic).stream().map(number -> new PartitionEntry(name.apply(topic), number)))
+                        partitions.apply(topic).stream().map(number -> new NamedPartition(name.apply(topic), number)))
                 .collect(Collectors.toCollection(LinkedHashSet::new));
     }
 
