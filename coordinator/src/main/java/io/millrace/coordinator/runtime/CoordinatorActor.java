@@ -445,7 +445,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
     }
 
     private void onEffectEnded(
-            Serving<C, R, P> origin, EffectQueue.Attempt attempt, Optional<C> result, @Nullable Throwable thrown) {
+            Serving<C, R, P> origin, EffectQueue.Attempt attempt, Optional<?> result, @Nullable Throwable thrown) {
         if (thrown == null) {
             origin.effects().onSucceeded(attempt);
             result.ifPresent(command -> handleResult(origin, command));
@@ -454,9 +454,14 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         }
     }
 
-    private void handleResult(Serving<C, R, P> origin, C command) {
+    @SuppressWarnings("unchecked")
+    private void handleResult(Serving<C, R, P> origin, Object result) {
         if (origin.equals(serving)) {
-            apply(origin, origin.machine().handle(command, nowMillis()).change());
+            apply(
+                    origin,
+                    result instanceof Effect.Result it
+                            ? origin.machine().effectEnded(it, nowMillis())
+                            : origin.machine().handle((C) result, nowMillis()).change());
         }
     }
 
@@ -464,7 +469,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         Effect effect = attempt.effect();
         String error = ClientText.escape(settings.observer().describe(cause), ERROR_CHARS_MAX);
         EffectQueue.Failure failure = origin.effects().onFailed(attempt, error, nowMillis());
-        Optional<C> command = type.failureCommand(effect, cause);
+        Optional<?> command = type.failureCommand(effect, cause);
         Runnable retry = () -> command.ifPresentOrElse(
                 it -> handleResult(origin, it), () -> origin.effects().add(effect));
         if (failure.isFirst() && command.isPresent()) {

@@ -11,6 +11,8 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.jsontype.NamedType;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import com.google.protobuf.Internal;
+import com.google.protobuf.Message;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.dispatch.Tenant;
@@ -93,6 +95,9 @@ public final class CoordinatorJson<C, P> {
     /** Returns the records that implement a sealed interface, by type id. */
     public static SortedMap<String, Class<?>> typesById(Class<?> family) {
         SortedMap<String, Class<?>> types = new TreeMap<>();
+        if (!family.isSealed()) {
+            return types;
+        }
         for (Class<?> type : family.getPermittedSubclasses()) {
             if (type.isSealed()) {
                 types.putAll(typesById(type));
@@ -120,7 +125,9 @@ public final class CoordinatorJson<C, P> {
     /** @throws IllegalArgumentException if the input is not a command that this version knows */
     public Call<C> decodeCall(Payload payload) {
         try (var parser = json.createParser(payload.array(), payload.arrayOffset(), payload.sizeBytes())) {
-            C command = json.readValue(parser, commands);
+            C command = Message.class.isAssignableFrom(commands)
+                    ? parse(json.readValue(parser, byte[].class), commands)
+                    : json.readValue(parser, commands);
             Sender sender =
                     parser.nextToken() == null ? new Sender(Owner.NONE, "") : json.readValue(parser, Sender.class);
             return new Call<>(command, sender.caller(), new Tenant(sender.tenant()));
@@ -145,6 +152,9 @@ public final class CoordinatorJson<C, P> {
 
     private <T> Payload encode(T value, Class<T> family) {
         try {
+            if (value instanceof Message message) {
+                return Payload.wrap(json.writeValueAsBytes(message.toByteArray()));
+            }
             return Payload.wrap(json.writerFor(family).writeValueAsBytes(value));
         } catch (JsonProcessingException e) {
             throw new IllegalStateException(e);
@@ -153,9 +163,18 @@ public final class CoordinatorJson<C, P> {
 
     private <T> T decode(Payload payload, Class<T> family) {
         try {
+            if (Message.class.isAssignableFrom(family)) {
+                return parse(decode(payload, byte[].class), family);
+            }
             return json.readValue(payload.array(), payload.arrayOffset(), payload.sizeBytes(), family);
         } catch (IOException e) {
             throw new IllegalArgumentException("cannot decode a " + family.getSimpleName(), e);
         }
+    }
+
+    private static <T> T parse(byte[] bytes, Class<T> type) throws IOException {
+        return type.cast(Internal.getDefaultInstance(type.asSubclass(Message.class))
+                .getParserForType()
+                .parseFrom(bytes));
     }
 }

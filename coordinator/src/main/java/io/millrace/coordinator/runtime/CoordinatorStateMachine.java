@@ -60,4 +60,9 @@ public interface CoordinatorStateMachine<C, R, P> {
     default StateChange<R, P> skip(Effect effect, int index, long nowMillis) {
         throw new IllegalStateException("cannot skip a record of " + effect);
     }
+
+    /** Handles the result of an effect that this instance has requested. */
+    default StateChange<R, P> effectEnded(Effect.Result result, long nowMillis) {
+        throw new IllegalStateException("unexpected result: " + result);
+    }
 }

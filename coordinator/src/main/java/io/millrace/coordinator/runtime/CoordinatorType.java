@@ -31,12 +31,12 @@ public interface CoordinatorType<C, R, P> {
      *
      * @return the command that reports the success to the state machine, if any; its reply is discarded
      */
-    default CompletionStage<Optional<C>> perform(Effect effect) {
+    default CompletionStage<? extends Optional<?>> perform(Effect effect) {
         throw new IllegalStateException("the coordinator of " + topic() + " has no effects, but got " + effect);
     }
 
     /** Like {@link #perform(Effect)}, for effects that depend on the coordinator's partition. */
-    default CompletionStage<Optional<C>> perform(Effect effect, int partition) {
+    default CompletionStage<? extends Optional<?>> perform(Effect effect, int partition) {
         return perform(effect);
     }
 
@@ -44,7 +44,7 @@ public interface CoordinatorType<C, R, P> {
      * Returns the command that reports a failed attempt, if the state machine itself requests the next one. The runtime
      * handles it after the backoff. Without a command, the runtime repeats the effect.
      */
-    default Optional<C> failureCommand(Effect effect, Throwable cause) {
+    default Optional<?> failureCommand(Effect effect, Throwable cause) {
         return Optional.empty();
     }
 

@@ -11,6 +11,9 @@ import java.util.function.LongFunction;
  * so a newly loaded state machine must request the unfinished ones again, and an effect must be safe to repeat.
  */
 public interface Effect {
+    /** The outcome of an attempt, for {@link CoordinatorStateMachine#effectEnded}. It never leaves its broker. */
+    interface Result {}
+
     /** Returns the tenant that pays for the work: a principal, or the group or topic if there is none. */
     default String tenant() {
         return "";
