@@ -4,7 +4,6 @@ import io.micrometer.core.instrument.Counter;
 import io.millrace.api.health.Finding;
 import io.millrace.api.health.Problem;
 import io.millrace.api.metrics.BrokerMetrics;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.coordinator.runtime.CoordinatorObserver;
 import io.millrace.coordinator.runtime.CoordinatorSettings.Unreadable;
 import io.millrace.coordinator.runtime.Effect;
@@ -72,7 +71,7 @@ final class BackgroundWorkMonitoring implements CoordinatorObserver {
     @Override
     public String describe(Throwable cause) {
         return cause instanceof ApiException known
-                ? ErrorDescriptions.describe(known.error()).message()
+                ? known.error().describe().message()
                 : Objects.requireNonNullElse(cause.getMessage(), cause.toString());
     }
 

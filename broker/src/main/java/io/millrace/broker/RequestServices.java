@@ -22,7 +22,6 @@ import io.millrace.api.metrics.BrokerGauges;
 import io.millrace.api.metrics.RequestMeters;
 import io.millrace.api.metrics.StatusExchange;
 import io.millrace.api.request.AccessControl;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.tracing.OpenTelemetryWriteTracer;
 import io.millrace.broker.listener.http.BrowserSessions;
 import io.millrace.broker.listener.http.ManagementBackend;
@@ -195,10 +194,8 @@ final class RequestServices {
             Quotas quotas) {
         BackgroundAccess access = new BackgroundAccess(resources.authorizer(metadata), metadata, quotas);
         DeadLetterTopics deadLetters = new DeadLetterTopics(metadata, controller);
-        core.routes()
-                .connect(new RouteWorker(
-                        reader, producer, deadLetters, access, error -> ErrorDescriptions.describe(error)
-                                .message()));
+        core.routes().connect(new RouteWorker(reader, producer, deadLetters, access, error -> error.describe()
+                .message()));
         resources.metrics().registerRoutes(core.routes());
         core.shares().connect(metadata, reader, producer, controller, access);
     }
@@ -275,7 +272,8 @@ final class RequestServices {
         if (!settings.tracing().enabled()) {
             return WriteTracer.NONE;
         }
-        var tracer = OpenTelemetryWriteTracer.exporting(settings, ErrorDescriptions::reasonName);
+        var tracer = OpenTelemetryWriteTracer.exporting(
+                settings, error -> error.reason().name());
         CoordinatedShutdown.get(context.getSystem())
                 .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "export-spans", tracer::shutDown);
         return tracer;

@@ -37,29 +37,22 @@ class ArchitectureTest {
     @ArchTest
     static final ArchRule ONLY_THE_API_AND_THE_LISTENERS_USE_PUBLIC_MESSAGES = noClasses()
             .that()
-            .resideOutsideOfPackages("io.millrace.api..", "io.millrace.broker.listener..")
+            .resideOutsideOfPackages("io.millrace.api..", "io.millrace.node.error", "io.millrace.broker.listener..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("io.millrace.protocol.v1", "com.google.rpc..");
 
-    /**
-     * Coordinators store their records as protobuf. Their state machines use plain Java types. CEL values are
-     * protobuf types. Share groups keep their immutable records as their state (decision 051).
-     */
     @ArchTest
-    static final ArchRule ONLY_CODECS_USE_THE_PROTOBUF_LIBRARY = noClasses()
+    static final ArchRule THE_NODE_AND_THE_WIRING_USE_NO_PROTOBUF = noClasses()
             .that()
             .resideOutsideOfPackages(
                     "io.millrace.api..",
                     "io.millrace.broker.listener..",
-                    "io.millrace.coordinator.format",
-                    "io.millrace.coordinator.filter",
-                    "io.millrace.coordinator.share.state")
-            .and()
-            .haveNameNotMatching(".*Codec(\\$.*)?")
+                    "io.millrace.coordinator..",
+                    "io.millrace.node.error")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("com.google.protobuf..", "io.millrace.coordinator.format");
+            .resideInAnyPackage("com.google.protobuf..");
 
     @ArchTest
     static final ArchRule ONLY_THE_KAFKA_LISTENER_USES_KAFKA_CLASSES = noClasses()

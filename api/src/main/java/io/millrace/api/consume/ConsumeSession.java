@@ -1,7 +1,6 @@
 package io.millrace.api.consume;
 
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
@@ -149,7 +148,7 @@ final class ConsumeSession implements StreamMembership.Listener {
         results.add(CommitResult.newBuilder()
                 .setTopic(topic)
                 .setPartition(partition)
-                .setError(ErrorDescriptions.toErrorMessage(error))
+                .setError(error.toProto())
                 .build());
     }
 

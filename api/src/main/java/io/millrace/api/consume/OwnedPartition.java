@@ -2,7 +2,6 @@ package io.millrace.api.consume;
 
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
 import io.millrace.api.memory.OutboundResponse;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -197,7 +196,7 @@ final class OwnedPartition {
      * broker's metadata will catch up or the coordinator will revoke the partition. Heartbeats deal with fencing.
      */
     static boolean isRetriable(ApiError error) {
-        return ErrorDescriptions.isTransient(error)
+        return error.temporary()
                 || error instanceof ApiError.UnknownTopic
                 || error instanceof ApiError.UnknownPartition
                 || StreamMembership.isFenced(error);

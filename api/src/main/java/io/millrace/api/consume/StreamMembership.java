@@ -1,7 +1,6 @@
 package io.millrace.api.consume;
 
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
@@ -160,7 +159,7 @@ final class StreamMembership {
         retryAtMillis = clock.getAsLong() + ConsumeBackend.RETRY_DELAY_MILLIS;
         if (isFenced(error)) {
             lose();
-        } else if (!ErrorDescriptions.isTransient(error)) {
+        } else if (!error.temporary()) {
             listener.onFailure(error);
         }
     }
@@ -184,7 +183,7 @@ final class StreamMembership {
                 new RequestCallback<>(response -> state = State.LEFT, error -> {
                     inFlight = false;
                     retryAtMillis = clock.getAsLong() + ConsumeBackend.RETRY_DELAY_MILLIS;
-                    state = ErrorDescriptions.isTransient(error) ? State.LEAVING : State.LEFT;
+                    state = error.temporary() ? State.LEAVING : State.LEFT;
                 }));
     }
 

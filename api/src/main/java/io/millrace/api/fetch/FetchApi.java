@@ -9,7 +9,6 @@ import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.metadata.LeaderHints;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.request.AccessControl;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.ExceptionMapper;
 import io.millrace.api.request.NamedPartition;
 import io.millrace.api.request.RequestContext;
@@ -208,9 +207,7 @@ public final class FetchApi {
             FetchStreamResponse.Builder result, Throwable thrown, ResponseMemoryPool.Reservation reservation) {
         reservation.release();
         return new OutboundResponse<>(
-                result.setError(ErrorDescriptions.toErrorMessage(exceptionMapper.toApiError(thrown)))
-                        .build(),
-                () -> {});
+                result.setError(exceptionMapper.toApiError(thrown).toProto()).build(), () -> {});
     }
 
     private CompletionStage<OutboundResponse<FetchResponse>> fetch(

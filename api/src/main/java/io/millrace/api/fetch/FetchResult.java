@@ -2,7 +2,6 @@ package io.millrace.api.fetch;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.net.ClientText;
@@ -131,7 +130,7 @@ final class FetchResult {
                 .setTopic(ClientText.escape(topic))
                 .setPartition(partition)
                 .setNextOffset(offset)
-                .setError(ErrorDescriptions.toErrorMessage(error))
+                .setError(error.toProto())
                 .build();
     }
 

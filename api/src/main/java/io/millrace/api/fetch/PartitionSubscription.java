@@ -8,7 +8,6 @@ import io.millrace.api.memory.OutboundResponse;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.request.AccessControl;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionCall;
@@ -281,7 +280,7 @@ final class PartitionSubscription {
     }
 
     private CompletableFuture<Pair<Position, SubscribeResponse>> failed(Position position, ApiError error) {
-        boolean retriable = ErrorDescriptions.isTransient(error);
+        boolean retriable = error.temporary();
         long offset = position instanceof Position.At at ? at.offset() : request.hasOffset() ? request.getOffset() : -1;
         SubscribeResponse response = SubscribeResponse.newBuilder()
                 .setFetched(FetchResult.failed(request.getTopic(), request.getPartition(), offset, error))

@@ -11,7 +11,6 @@ import static io.millrace.api.group.GroupRequestValidator.membership;
 import io.millrace.api.metadata.HighWatermarkCache;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.request.AccessControl;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -263,7 +262,7 @@ public final class GroupApi {
                 .setTopic(ClientText.escape(commit.getTopic()))
                 .setPartition(commit.getPartition());
         outcome.offset().ifPresent(result::setCommittedOffset);
-        outcome.error().ifPresent(failure -> result.setError(ErrorDescriptions.toErrorMessage(failure)));
+        outcome.error().ifPresent(failure -> result.setError(failure.toProto()));
         return result.build();
     }
 

@@ -7,7 +7,6 @@ import io.millrace.api.metadata.LeaderHints;
 import io.millrace.api.metadata.MetadataConversions;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.request.AccessControl;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.ExceptionMapper;
 import io.millrace.api.request.NamedPartition;
 import io.millrace.api.request.RequestContext;
@@ -378,7 +377,7 @@ public final class ProduceApi {
 
     private ProduceStreamResponse failed(long id, Throwable thrown) {
         return streamResponse(id)
-                .setError(ErrorDescriptions.toErrorMessage(exceptionMapper.toApiError(thrown)))
+                .setError(exceptionMapper.toApiError(thrown).toProto())
                 .build();
     }
 

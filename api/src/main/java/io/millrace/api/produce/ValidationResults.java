@@ -1,6 +1,5 @@
 package io.millrace.api.produce;
 
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.protocol.v1.ProduceResult;
@@ -97,7 +96,7 @@ final class ValidationResults {
                 offset += valid.recordCount() - found;
                 index = end;
             } else if (message instanceof Result.Invalid invalid) {
-                result.setError(ErrorDescriptions.toErrorMessage(invalid.error()));
+                result.setError(invalid.error().toProto());
             }
             results.add(result.build());
         }

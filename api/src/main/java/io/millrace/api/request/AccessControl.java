@@ -179,7 +179,7 @@ public final class AccessControl {
 
     private static ErrorReason reasonOf(Throwable thrown) {
         return ApiException.unwrap(thrown) instanceof ApiException expected
-                ? ErrorDescriptions.reason(expected.error())
+                ? expected.error().reason()
                 : ErrorReason.INTERNAL_ERROR;
     }
 

@@ -44,7 +44,7 @@ public final class ExceptionMapper {
                     .RequestTimedOut(); // The caller is gone, so this error is neither delivered nor counted.
         }
         ApiError error = classify(thrown);
-        errorListener.accept(ErrorDescriptions.reasonName(error));
+        errorListener.accept(error.reason().name());
         return error;
     }
 

@@ -13,7 +13,6 @@ import akka.stream.stage.TimerGraphStageLogic;
 import io.millrace.api.consume.OpenStreams;
 import io.millrace.api.memory.ResponseBacklog;
 import io.millrace.api.memory.ResponseMemoryPool;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.RequestContext;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -85,7 +84,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
     private static boolean isTransient(ApiError error) {
         return error instanceof ApiError.UnknownGroup
                 || error instanceof ApiError.OutcomeUnknown
-                || !ErrorDescriptions.describe(error).retryDelay().isZero();
+                || !error.describe().retryDelay().isZero();
     }
 
     private enum Phase {

@@ -1,6 +1,5 @@
 package io.millrace.api.share;
 
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.v1.ReceiveRequest;
@@ -74,7 +73,7 @@ final class SettlementQueue {
                         .setTopic(ClientText.escape(settlement.getTopic()))
                         .setPartition(settlement.getPartition())
                         .addAllOffsets(error.offsets())
-                        .setError(ErrorDescriptions.toErrorMessage(error.error())));
+                        .setError(error.error().toProto()));
             }
             SettlementResult result = builder.build();
             results.add(result);

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
 import io.millrace.api.memory.OutboundResponse;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
@@ -332,7 +331,7 @@ class ConsumeSessionTest {
         elapse(RETRY);
         commits.remove()
                 .respond(CommitOffsetsResponse.newBuilder()
-                        .addResults(CommitResult.newBuilder().setError(ErrorDescriptions.toErrorMessage(NO_LEADER)))
+                        .addResults(CommitResult.newBuilder().setError(NO_LEADER.toProto()))
                         .build());
         elapse(RETRY);
         confirmCommit();

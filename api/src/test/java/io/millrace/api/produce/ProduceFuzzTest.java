@@ -7,7 +7,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.millrace.api.health.Readiness;
 import io.millrace.api.metadata.TopicLookup;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.RequestParser;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -152,7 +151,7 @@ class ProduceFuzzTest {
         try {
             action.run();
         } catch (ApiException e) {
-            assertThat(ErrorDescriptions.toErrorMessage(e.error()).getMessage()).hasSizeLessThan(1_100);
+            assertThat(e.error().toProto().getMessage()).hasSizeLessThan(1_100);
         }
     }
 }

@@ -26,7 +26,7 @@ class ErrorDescriptionsTest {
     @ParameterizedTest
     @MethodSource("errors")
     void clientTextIsTruncatedAndEscaped(ApiError error) {
-        Error message = ErrorDescriptions.toErrorMessage(error);
+        Error message = error.toProto();
 
         assertThat(message.getSerializedSize()).isLessThan(2_500);
         assertThat(message.getMessage()).contains("u000a");

@@ -29,7 +29,7 @@ class RequestParserTest {
     private static void assertRejected(Message prototype, byte[] encoded, String field, String problem) {
         assertThatThrownBy(() -> RequestParser.parse(prototype, ByteBuffer.wrap(encoded)))
                 .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(
-                                ErrorDescriptions.describe(thrown.error()).message())
+                                thrown.error().describe().message())
                         .startsWith(field + ": ")
                         .contains(problem));
     }

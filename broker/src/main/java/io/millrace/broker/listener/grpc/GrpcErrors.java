@@ -10,10 +10,10 @@ import com.google.protobuf.Any;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.ExceptionMapper;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.node.error.ErrorDescription;
 import java.time.Duration;
 import java.util.concurrent.CancellationException;
 
@@ -44,7 +44,7 @@ final class GrpcErrors {
 
     /** Converts an error to the trailers that end a call. */
     static Trailers trailers(ApiError apiError) {
-        ErrorDescriptions.ErrorDescription description = ErrorDescriptions.describe(apiError);
+        ErrorDescription description = apiError.describe();
         com.google.rpc.Status.Builder details = com.google.rpc.Status.newBuilder()
                 .setCode(description.code().getNumber())
                 .setMessage(description.message())
@@ -59,7 +59,7 @@ final class GrpcErrors {
                     .build()));
         }
         if (apiError instanceof ApiError.MessagesRejected rejected) {
-            details.addDetails(Any.pack(ErrorDescriptions.rejections(rejected)));
+            details.addDetails(Any.pack(rejected.rejections()));
         }
         return new Trailers(
                 Status.fromCodeValue(description.code().getNumber()).withDescription(description.message()),

@@ -1,13 +1,13 @@
 package io.millrace.broker.listener.http;
 
 import com.google.rpc.Code;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.ExceptionMapper;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ErrorDescription;
 import java.util.Map;
 
 /**
- * The mapping of errors for HTTP. It uses the details from {@link ErrorDescriptions}, and converts the status code to
+ * The mapping of errors for HTTP. It uses the details from {@link ApiError#describe}, and converts the status code to
  * an HTTP status.
  */
 final class HttpErrors {
@@ -29,7 +29,7 @@ final class HttpErrors {
     /** Converts an exception. Anything other than an API error is logged and reported as an internal error. */
     static HttpError of(Throwable thrown) {
         ApiError error = EXCEPTION_MAPPER.toApiError(thrown);
-        ErrorDescriptions.ErrorDescription details = ErrorDescriptions.describe(error);
+        ErrorDescription details = error.describe();
         return new HttpError(statusOf(details.code()), details.reason().name(), details.message(), details.data());
     }
 

@@ -3,7 +3,6 @@ package io.millrace.broker.listener.nativeprotocol;
 import io.millrace.api.Apis;
 import io.millrace.api.fetch.ReadContext;
 import io.millrace.api.produce.WriteContext;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.RequestContext;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.authentication.Authenticator;
@@ -45,6 +44,6 @@ final class NativeApiHandler implements NativeService {
 
     @Override
     public Error report(ApiError error) {
-        return ErrorDescriptions.toErrorMessage(apis.errors().toApiError(error.asException()));
+        return apis.errors().toApiError(error.asException()).toProto();
     }
 }

@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.nativeprotocol;
 
 import io.millrace.api.request.ClusterIdCheck;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.broker.listener.net.CloseCause;
@@ -278,7 +277,7 @@ final class NativeClientConnection extends ChannelInboundHandlerAdapter {
     /** A request with too many elements in one field gets an error. If the whole message is invalid, it has no id. */
     private void onUnparsable(NativeSession<?> current, ByteBuffer request, ApiError error) {
         if (error instanceof ApiError.InvalidRequest invalid && invalid.field().equals("message")) {
-            onMalformed(ErrorDescriptions.describe(error).message());
+            onMalformed(error.describe().message());
             return;
         }
         try {

@@ -6,7 +6,6 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status.Code;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.protocol.record.Compression;
@@ -487,7 +486,7 @@ class GrpcErrorsTest {
     @ParameterizedTest
     @MethodSource("table")
     void embeddedErrorMatchesContract(Row row) {
-        Error error = ErrorDescriptions.toErrorMessage(row.apiError());
+        Error error = row.apiError().toProto();
 
         assertThat(error.getStatusCode()).isEqualTo(row.code().value());
         assertThat(error.getReason()).isEqualTo(row.reason());
@@ -502,8 +501,7 @@ class GrpcErrorsTest {
         for (int i = 0; i < 1_000; i++) {
             errors.put(3 * i, new ApiError.CorruptBatch("x".repeat(100), i));
         }
-        Rejections rejections = ErrorDescriptions.toErrorMessage(new ApiError.MessagesRejected(errors))
-                .getRejections();
+        Rejections rejections = new ApiError.MessagesRejected(errors).toProto().getRejections();
         var trailers = GrpcErrors.trailers(new ApiError.MessagesRejected(errors));
 
         assertThat(rejections.getCount()).isEqualTo(1_000);

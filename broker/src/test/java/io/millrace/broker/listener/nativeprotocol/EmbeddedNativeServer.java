@@ -2,7 +2,6 @@ package io.millrace.broker.listener.nativeprotocol;
 
 import com.google.protobuf.MessageLite;
 import io.millrace.api.memory.OutboundResponse;
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.api.request.RequestContext;
 import io.millrace.broker.listener.net.ClientConnectionRegistry;
 import io.millrace.broker.listener.net.EmbeddedClient;
@@ -96,7 +95,7 @@ final class EmbeddedNativeServer implements NativeService {
 
     @Override
     public Error report(ApiError error) {
-        return ErrorDescriptions.toErrorMessage(error);
+        return error.toProto();
     }
 
     /** Passes the queued requests to the API. */

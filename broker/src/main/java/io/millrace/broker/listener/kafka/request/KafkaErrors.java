@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.kafka.request;
 
-import io.millrace.api.request.ErrorDescriptions;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Resource;
@@ -23,7 +22,7 @@ public final class KafkaErrors {
                 case TRANSACTIONAL_ID -> Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
             };
         }
-        return switch (ErrorDescriptions.reason(error)) {
+        return switch (error.reason()) {
             case UNKNOWN_TOPIC, UNKNOWN_PARTITION -> Errors.UNKNOWN_TOPIC_OR_PARTITION;
             case OFFSET_OUT_OF_RANGE, OFFSET_BEYOND_LOG_END -> Errors.OFFSET_OUT_OF_RANGE;
             case MESSAGE_TOO_LARGE -> Errors.MESSAGE_TOO_LARGE;
@@ -88,6 +87,6 @@ public final class KafkaErrors {
 
     /** Returns the text for a response's error message. It is truncated and escaped. */
     public static String message(ApiError error) {
-        return ErrorDescriptions.describe(error).message();
+        return error.describe().message();
     }
 }
