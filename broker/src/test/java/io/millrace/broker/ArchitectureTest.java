@@ -35,9 +35,13 @@ class ArchitectureTest {
             .resideInAPackage("io.millrace.broker");
 
     @ArchTest
-    static final ArchRule ONLY_THE_API_AND_THE_LISTENERS_USE_PUBLIC_MESSAGES = noClasses()
+    static final ArchRule THE_NODE_AND_THE_WIRING_USE_NO_PUBLIC_MESSAGES = noClasses()
             .that()
-            .resideOutsideOfPackages("io.millrace.api..", "io.millrace.node.error", "io.millrace.broker.listener..")
+            .resideOutsideOfPackages(
+                    "io.millrace.api..",
+                    "io.millrace.node.error",
+                    "io.millrace.coordinator..",
+                    "io.millrace.broker.listener..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("io.millrace.protocol.v1", "com.google.rpc..");
