@@ -1,32 +1,17 @@
 package io.millrace.broker;
 
-import akka.actor.BootstrapSetup;
 import akka.actor.CoordinatedShutdown;
-import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import io.millrace.api.health.FileDescriptors;
 import io.millrace.api.health.MemoryLimit;
 import io.millrace.api.health.Readiness;
-import io.millrace.api.metrics.BrokerMetrics;
-import io.millrace.broker.listener.http.ManagementBackend;
-import io.millrace.broker.logging.AuditOutput;
-import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.node.cluster.ArteryTls;
-import io.millrace.node.cluster.BootstrapService;
 import io.millrace.node.cluster.ClusterRemoval;
-import io.millrace.node.cluster.membership.AkkaMembers;
 import io.millrace.node.cluster.membership.RejoinPolicy;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.config.ExposureCheck;
-import io.millrace.node.security.audit.AuditLog;
 import io.millrace.node.security.tls.BrokerTls;
-import io.millrace.node.storage.DataDirectory;
-import io.millrace.node.storage.NativeLibraries;
 import io.millrace.node.storage.StartupException;
-import io.millrace.partition.raft.journal.JournalFsyncListener;
-import io.millrace.partition.raft.transport.PeerId;
-import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.protocol.Version;
 import java.time.Duration;
 import java.util.Optional;
@@ -90,15 +75,14 @@ public final class Broker implements AutoCloseable {
         }
     }
 
-    private Broker(
-            ActorSystem<?> system,
-            Readiness readiness,
-            MetadataView metadata,
-            CompletableFuture<Termination> termination) {
-        this.metadata = metadata;
+    private Broker(ActorSystem<?> system, ProcessResources resources) {
         this.system = system;
-        this.readiness = readiness;
-        this.termination = termination;
+        this.readiness = resources.readiness;
+        this.metadata = resources.metadata;
+        this.termination = system.getWhenTerminated().toCompletableFuture().handle((done, thrown) -> {
+            resources.close();
+            return terminationOf(system);
+        });
     }
 
     /**
@@ -130,65 +114,15 @@ public final class Broker implements AutoCloseable {
         ExposureCheck.check(settings);
         ExposureCheck.warnings(settings).forEach(LOG::warn);
         BrokerTls.check(settings); // before the data directory is marked as secured
-        DataDirectory directory = DataDirectory.open(settings);
-        BrokerListeners listeners = null;
-        AuditOutput auditOutput = null;
+        ProcessResources resources = new ProcessResources(settings, rejoinPolicy);
         try {
-            PortCheck.check(settings);
-            NativeLibraries.load(directory.nativeLibraries());
-            Readiness readiness = new Readiness();
-            MetadataView metadata = new MetadataView();
-            ManagementBackend management = new ManagementBackend();
-            listeners =
-                    BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
-            listeners.enforceRevocations(metadata);
-            BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
-            auditOutput = AuditOutput.open(settings.security().auditFile());
-            AuditLog audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
-            BrokerLiveness liveness = new BrokerLiveness();
-            PeerId self = listeners.peers().self();
-            BootstrapService bootstrap = new BootstrapService(settings, directory, listeners.tls(), self, liveness);
-            ActorSystemSetup setup = ActorSystemSetup.create(
-                    BootstrapSetup.create(AkkaMembers.withBootId(settings.akka(), self.bootId())),
-                    PeerMessaging.setup(listeners.peers()),
-                    management,
-                    bootstrap,
-                    listeners.limits(),
-                    new JournalFsyncListener(metrics::recordJournalFsync));
-            if (listeners.tls().isPresent()) {
-                setup = setup.and(ArteryTls.setup(
-                        listeners.tls().get(), listeners.limits().clusterHandshakes()));
-            }
             ActorSystem<?> system = ActorSystem.create(
-                    BrokerGuardian.create(new BrokerResources(
-                            settings,
-                            directory,
-                            listeners,
-                            bootstrap,
-                            readiness,
-                            management,
-                            metrics,
-                            audit,
-                            metadata,
-                            liveness,
-                            rejoinPolicy)),
-                    settings.cluster().name(),
-                    setup);
+                    BrokerGuardian.create(resources), settings.cluster().name(), resources.actorSystemSetup());
             long systemNanos = System.nanoTime();
-            var unused = readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
-            return new Broker(
-                    system,
-                    readiness,
-                    metadata,
-                    termination(system, directory, listeners, metrics, audit, auditOutput));
+            var unused = resources.readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
+            return new Broker(system, resources);
         } catch (RuntimeException e) {
-            if (listeners != null) {
-                listeners.close();
-            }
-            if (auditOutput != null) {
-                auditOutput.close();
-            }
-            directory.close();
+            resources.close();
             throw e;
         }
     }
@@ -229,23 +163,6 @@ public final class Broker implements AutoCloseable {
     public void close() {
         CoordinatedShutdown.get(system).runAll(Closed.INSTANCE);
         termination.join();
-    }
-
-    private static CompletableFuture<Termination> termination(
-            ActorSystem<?> system,
-            DataDirectory directory,
-            BrokerListeners listeners,
-            BrokerMetrics metrics,
-            AuditLog audit,
-            AuditOutput auditOutput) {
-        return system.getWhenTerminated().toCompletableFuture().handle((done, thrown) -> {
-            listeners.close();
-            directory.close();
-            metrics.close();
-            audit.flush();
-            auditOutput.close();
-            return terminationOf(system);
-        });
     }
 
     private static Termination terminationOf(ActorSystem<?> system) {

@@ -14,6 +14,8 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.api.Apis;
 import io.millrace.api.health.HealthService;
 import io.millrace.api.health.Readiness;
+import io.millrace.broker.listener.http.BrowserSessions;
+import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.listener.http.ManagementServer;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.FeatureRange;
@@ -41,7 +43,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The broker's root actor. It starts the {@link CoreServices} and the {@link RequestServices}, drives the startup
+ * The broker's root actor. It starts the modules, each on top of the previous one, drives the startup
  * sequence, and shuts the broker down when it must not continue.
  *
  * <p>A broker is ready when it has caught up on the metadata, joined the cluster, registered with the controller and
@@ -77,64 +79,57 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         FREQUENT_CHECK
     }
 
-    private final BrokerResources resources;
+    private final ProcessResources resources;
     private final BrokerSettings settings;
     private final Readiness readiness;
-    private final SharedState shared;
+
     private final HealthService health;
-    private final CoreServices core;
+    private final NodeWiring node;
     private final RegistrationTracker registration;
     private final InitialUsers initialUsers;
     private final LeaderEvacuator evacuator;
     private boolean clusterFound;
 
-    static Behavior<Command> create(BrokerResources resources) {
+    static Behavior<Command> create(ProcessResources resources) {
         return Behaviors.setup(
                 context -> Behaviors.withTimers(timers -> new BrokerGuardian(context, timers, resources)));
     }
 
-    private BrokerGuardian(ActorContext<Command> context, TimerScheduler<Command> timers, BrokerResources resources) {
+    private BrokerGuardian(ActorContext<Command> context, TimerScheduler<Command> timers, ProcessResources resources) {
         super(context);
         ActorSystem<Void> system = context.getSystem();
 
         this.resources = resources;
-        this.settings = resources.settings();
-        this.readiness = resources.readiness();
+        this.settings = resources.settings;
+        this.readiness = resources.readiness;
 
-        this.shared = SharedState.create(settings, resources.metadata(), resources.liveness());
-        resources.metrics().registerCompaction(shared.compaction());
-
-        this.core = new CoreServices(context, resources, shared);
+        this.node = new NodeWiring(context, resources);
+        CoordinatorWiring coordinators = new CoordinatorWiring(context, resources, node);
+        node.start(coordinators::onLeaderObserved);
         this.registration = new RegistrationTracker(
                 context,
                 settings,
-                shared.liveSettings(),
-                resources.dataDirectory(),
-                core.controller(),
+                node.liveSettings,
+                resources.dataDirectory,
+                node.controller,
                 context.messageAdapter(Registrar.Outcome.class, RegistrationEnded::new));
-        this.initialUsers =
-                new InitialUsers(system, core.controller(), shared.metadata()::current, settings.security());
+        this.initialUsers = new InitialUsers(system, node.controller, node.metadata::current, settings.security());
         this.evacuator = new LeaderEvacuator(
-                system,
-                settings.brokerId(),
-                shared.metadata(),
-                shared.leaders(),
-                core.replicas(),
-                SharedState::monotonicMillis);
+                system, settings.brokerId(), node.metadata, node.leaders, node.replicas, NodeWiring::monotonicMillis);
         timers.startTimerWithFixedDelay(Tick.APPLY_RETENTION, settings.cleanupInterval());
         timers.startTimerWithFixedDelay(Tick.FREQUENT_CHECK, FrequentCheck.INTERVAL);
-        if (resources.dataDirectory().isRegistered()) {
-            core.startReplicaManager();
+        if (resources.dataDirectory.isRegistered()) {
+            node.startReplicaManager();
         }
         subscribeToEvents();
-        RequestServices.Started requests = RequestServices.start(context, resources, shared, core);
-        this.health = requests.health();
-        bindListeners(requests.apis());
+        ApiWiring api = new ApiWiring(context, resources, node, coordinators);
+        this.health = api.health;
+        bindListeners(api.apis);
     }
 
     private void subscribeToEvents() {
         ActorContext<Command> context = getContext();
-        shared.metadata().subscribe(context.messageAdapter(MetadataView.State.class, MetadataChanged::new));
+        node.metadata.subscribe(context.messageAdapter(MetadataView.State.class, MetadataChanged::new));
         context.getSystem()
                 .eventStream()
                 .tell(new EventStream.Subscribe<>(
@@ -145,16 +140,19 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private void bindListeners(Apis backend) {
         ActorContext<Command> context = getContext();
         ActorSystem<Void> system = context.getSystem();
+        BrowserSessions sessions = new BrowserSessions(
+                settings.brokerId() + "-" + settings.http().advertised().port(), NodeWiring::monotonicMillis);
+        resources.metrics.capacities().register(sessions::usage);
+        resources.management.initialize(new ManagementBackend.Components(
+                backend, readiness, settings.http().allowsChanges(), sessions));
         context.pipeToSelf(
-                resources
-                        .connections()
-                        .serveClients(
-                                system,
-                                shared.liveSettings(),
-                                backend,
-                                readiness,
-                                resources.metrics().clientPort(),
-                                resources.metrics().capacities()),
+                resources.listeners.serveClients(
+                        system,
+                        node.liveSettings,
+                        backend,
+                        readiness,
+                        resources.metrics.clientPort(),
+                        resources.metrics.capacities()),
                 (binding, failure) -> failure == null
                         ? Event.CLIENT_PORT_BOUND
                         : new BindFailed(
@@ -166,7 +164,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         backend.authenticator(),
                         backend.access(),
                         resources.tls(),
-                        resources.metrics().capacities()),
+                        resources.metrics.capacities()),
                 (binding, failure) -> failure == null
                         ? Event.HTTP_PORT_BOUND
                         : new BindFailed("millrace.http (" + settings.http().address() + ")", failure));
@@ -210,8 +208,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         getContext()
                 .spawn(
                         ClusterFormation.create(
-                                resources.bootstrap(),
-                                resources.connections().peers(),
+                                resources.bootstrap,
+                                resources.listeners.peers(),
                                 () -> self.tell(Event.CLUSTER_FOUND),
                                 cause -> self.tell(new FormationFailed(cause))),
                         "cluster-formation");
@@ -238,8 +236,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onClusterFound() {
         clusterFound = true;
-        core.replicas().metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
-        return onMetadataChanged(new MetadataChanged(shared.metadata().state()));
+        node.replicas.metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
+        return onMetadataChanged(new MetadataChanged(node.metadata.state()));
     }
 
     private Behavior<Command> onMetadataChanged(MetadataChanged message) {
@@ -260,22 +258,22 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         saveMembers(metadata);
         if (state.caughtUp() && clusterFound) {
             try {
-                resources.dataDirectory().raiseFeatureLevel(level);
+                resources.dataDirectory.raiseFeatureLevel(level);
             } catch (StartupException e) {
                 return refuseToRun(String.valueOf(e.getMessage()));
             }
             ActorRef<Command> self = getContext().getSelf();
-            core.startMembership(
+            node.startMembership(
                     () -> health.last().hasUnusableReplica(),
                     event -> self.tell(event == MembershipManager.Event.UP ? Event.JOINED : Event.REJOIN));
             if (metadata.controllerEpoch() > 0) {
-                var unused = core.producerIds().reserveBlock();
+                var unused = node.producerIds.reserveBlock();
             }
             // Without the initial users, the broker would reject their passwords as wrong.
             if (metadata.clusterId().isPresent() && !initialUsers.isPending(metadata)) {
                 readiness.markMet(Readiness.Condition.METADATA);
             }
-            resources.metrics().retainTopics(metadata.topics().keySet());
+            resources.metrics.retainTopics(metadata.topics().keySet());
             registration.registerIfOutdated(metadata);
             evacuator.evacuateIfDrainStarted(metadata);
         }
@@ -285,7 +283,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     /** The copy only helps the next start to find its peers, so a failed write does not stop the broker. */
     private void saveMembers(ClusterMetadata metadata) {
         try {
-            resources.dataDirectory().updateMembers(KnownMembers.of(metadata));
+            resources.dataDirectory.updateMembers(KnownMembers.of(metadata));
         } catch (StartupException e) {
             LOG.warn("Cannot record the cluster's members: {}", e.getMessage());
         }
@@ -305,11 +303,11 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             }
             readiness.markMet(Readiness.Condition.REGISTERED);
             initialUsers.create();
-            core.startReplicaManager();
+            node.startReplicaManager();
             // A setting may have changed during the registration. If the local metadata is still behind, its next
             // change triggers the same check.
-            if (shared.metadata().current().appliedIndex() >= registered.index()) {
-                registration.registerIfOutdated(shared.metadata().current());
+            if (node.metadata.current().appliedIndex() >= registered.index()) {
+                registration.registerIfOutdated(node.metadata.current());
             }
         }
         return this;
@@ -317,12 +315,12 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** Notifies the local replicas. Each leader decides what to delete, and each replica what to compact. */
     private Behavior<Command> onApplyRetention(Tick tick) {
-        if (!shared.metadata().caughtUp()) {
+        if (!node.metadata.caughtUp()) {
             return this; // Replicas may already run, with a cleanup policy or a retention limit that has since changed.
         }
-        int brokerCount = shared.metadata().current().brokers().size();
-        long nowMillis = shared.clocks().retentionMillis(brokerCount);
-        CompactionCheck check = new CompactionCheck(shared.compaction(), nowMillis);
+        int brokerCount = node.metadata.current().brokers().size();
+        long nowMillis = node.clocks.retentionMillis(brokerCount);
+        CompactionCheck check = new CompactionCheck(node.compaction, nowMillis);
         var events = getContext().getSystem().eventStream();
         if (tick == Tick.FREQUENT_CHECK) {
             events.tell(new EventStream.Publish<>(new FrequentCheck(check)));

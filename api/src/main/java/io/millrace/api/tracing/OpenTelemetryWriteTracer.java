@@ -2,7 +2,6 @@ package io.millrace.api.tracing;
 
 import akka.Done;
 import io.millrace.node.config.BrokerSettings;
-import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -29,7 +28,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,22 +48,17 @@ public final class OpenTelemetryWriteTracer implements WriteTracer {
     private final SdkTracerProvider provider;
     private final Tracer tracer;
     private final int recordsPerWriteMax;
-    private final Function<ApiError, String> errorReason;
 
-    OpenTelemetryWriteTracer(
-            SdkTracerProvider provider, int recordsPerWriteMax, Function<ApiError, String> errorReason) {
+    OpenTelemetryWriteTracer(SdkTracerProvider provider, int recordsPerWriteMax) {
         this.provider = provider;
         this.tracer = provider.get("io.millrace.broker");
         this.recordsPerWriteMax = recordsPerWriteMax;
-        this.errorReason = errorReason;
     }
 
     /**
      * Starts a tracer that exports by OTLP over HTTP on its own thread. It drops spans while its queue is full.
-     *
-     * @param errorReason returns the name under which clients know an error
      */
-    public static OpenTelemetryWriteTracer exporting(BrokerSettings settings, Function<ApiError, String> errorReason) {
+    public static OpenTelemetryWriteTracer exporting(BrokerSettings settings) {
         BrokerSettings.TraceExport export = settings.tracing();
         var exporter =
                 OtlpHttpSpanExporter.builder().setEndpoint(export.endpoint()).build();
@@ -81,7 +74,7 @@ public final class OpenTelemetryWriteTracer implements WriteTracer {
                         .setScheduleDelay(export.interval())
                         .build())
                 .build();
-        return new OpenTelemetryWriteTracer(provider, export.recordsPerWriteMax(), errorReason);
+        return new OpenTelemetryWriteTracer(provider, export.recordsPerWriteMax());
     }
 
     /** Exports the remaining spans and stops. The stage completes within 2 seconds, even if the collector is down. */
@@ -162,7 +155,7 @@ public final class OpenTelemetryWriteTracer implements WriteTracer {
 
         private String errorType(Throwable cause) {
             return cause instanceof ApiException known
-                    ? errorReason.apply(known.error())
+                    ? known.error().reason().name()
                     : cause.getClass().getName();
         }
 

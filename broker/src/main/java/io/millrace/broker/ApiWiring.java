@@ -1,0 +1,189 @@
+package io.millrace.broker;
+
+import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.api.Apis;
+import io.millrace.api.health.ClockMonitor;
+import io.millrace.api.health.FileDescriptors;
+import io.millrace.api.health.Finding;
+import io.millrace.api.health.HealthMonitor;
+import io.millrace.api.health.HealthService;
+import io.millrace.api.health.Problem;
+import io.millrace.api.health.Readiness;
+import io.millrace.api.memory.ResponseMemoryPool;
+import io.millrace.api.metrics.BrokerGauges;
+import io.millrace.api.metrics.StatusExchange;
+import io.millrace.api.request.AccessControl;
+import io.millrace.coordinator.group.GroupLagCache;
+import io.millrace.node.capacity.Capacity;
+import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.capacity.CapacityUsage;
+import io.millrace.node.cluster.controller.LeaderTransferClient;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.security.authentication.Authenticator;
+import io.millrace.node.security.authentication.ClusterAuthenticator;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.partition.dispatch.ClientDispatchers;
+import io.millrace.partition.raft.transport.PeerMessaging;
+import io.millrace.protocol.Version;
+import java.time.Clock;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * The wiring of the module {@code api}: the operations, health checks and gauges. It binds no port.
+ *
+ * <p>Thread-safe after the {@link BrokerGuardian} actor has created it.
+ */
+final class ApiWiring {
+    final Apis apis;
+    final HealthService health;
+
+    private final ActorContext<?> context;
+    private final ProcessResources resources;
+    private final BrokerSettings settings;
+    private final NodeWiring node;
+    private final CoordinatorWiring coordinators;
+    private final GroupLagCache lags;
+
+    ApiWiring(ActorContext<?> context, ProcessResources resources, NodeWiring node, CoordinatorWiring coordinators) {
+        this.context = context;
+        this.resources = resources;
+        this.settings = resources.settings;
+        this.node = node;
+        this.coordinators = coordinators;
+        this.lags = GroupLagCache.of(coordinators.groups, node::isLedLocally, NodeWiring::monotonicMillis);
+        this.health = startHealthChecks();
+        this.apis = Apis.create(node.liveSettings, newBackend(), ClientDispatchers.requests(context.getSystem()));
+        resources.metrics.requests().registerAuthenticationFailures(ClusterAuthenticator.MECHANISMS);
+        registerGauges();
+        registerCapacities();
+    }
+
+    private Apis.Backend newBackend() {
+        ResponseMemoryPool responseMemory = new ResponseMemoryPool(
+                () -> node.liveSettings.get().clientListener().responseBytesMax(), node.quotas::owner);
+        return new Apis.Backend(
+                newAuthenticator(),
+                resources.tls(),
+                new AccessControl(node.authorizer(node.topics::metadata), resources.audit),
+                node.quotas,
+                node.metadata::current,
+                resources.metrics::scrape,
+                resources.dataDirectory::clusterId,
+                node.topics,
+                node.gateway,
+                coordinators.reader,
+                node.leaders,
+                node.ledPartitions,
+                node.controllerClient,
+                new LeaderTransferClient(context.getSystem(), node.controller),
+                node.producerIds,
+                coordinators.schedulers,
+                coordinators.groups,
+                coordinators.transactions,
+                node.inspection,
+                node.liveness::isAlive,
+                node::isSuspected,
+                health,
+                new StatusExchange(context, health, resources.metrics.requests(), lags),
+                node.diskReport,
+                responseMemory,
+                node.clocks::latestMillis,
+                resources.metrics.requests()::recordError);
+    }
+
+    private Authenticator newAuthenticator() {
+        Optional<BrokerTls> tls = resources.tls();
+        if (tls.isEmpty()) {
+            return Authenticator.DISABLED;
+        }
+        ClusterAuthenticator.FailureListener failures = (claimedName, mechanism, client, problem) -> {
+            resources.metrics.requests().recordAuthenticationFailure(mechanism);
+            resources.audit.authenticationFailed(claimedName, mechanism, client, problem);
+        };
+        return new ClusterAuthenticator(
+                settings.security(),
+                new ClusterAuthenticator.Sources(
+                        () -> node.metadata.current().security(),
+                        () -> resources.readiness.require(Readiness.Condition.METADATA),
+                        tls.get()::principalOf,
+                        tls.get().revocations()::contains,
+                        System::currentTimeMillis,
+                        failures));
+    }
+
+    private HealthService startHealthChecks() {
+        ClockMonitor.connect(
+                context.spawn(ClockMonitor.create(settings.brokerId(), node.clocks), "clock-watch"),
+                PeerMessaging.of(context.getSystem()));
+        TlsMonitoring tls = new TlsMonitoring(settings, resources.tls());
+        tls.register(resources.metrics.tls());
+        List<Supplier<List<Finding>>> checks = new ArrayList<>();
+        checks.add(() -> resources.metrics.capacities().fullest().stream()
+                .filter(CapacityUsage::isLow)
+                .map(usage -> new Finding(Problem.CAPACITY_LOW, usage.name(), usage.describe()))
+                .toList());
+        checks.add(coordinators.backgroundWork::findings);
+        checks.add(() -> tls.findings(Instant.now()));
+        checks.add(() -> coordinators.routes.load().denied().stream()
+                .map(name -> new Finding(Problem.ROUTE_NOT_AUTHORIZED, "route " + name, "its owner lacks a right"))
+                .toList());
+        HealthMonitor.Sources sources = new HealthMonitor.Sources(
+                settings.brokerId(),
+                resources.readiness,
+                node.metadata,
+                node.liveness::isAlive,
+                node.leaders,
+                node.inspection,
+                resources.metrics.replicas()::isQuiesced,
+                settings.diskReserve(),
+                node.diskReport,
+                FileDescriptors::ofProcess,
+                resources.listeners.limits()::reached,
+                List.copyOf(checks),
+                resources.listeners.peers()::routes,
+                node.clocks);
+        return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
+    }
+
+    private void registerCapacities() {
+        CapacityRegistry registry = resources.metrics.capacities();
+        registry.register(apis.fetch()::filterBacklog);
+        Stream<Capacity> ofApis = Stream.of(
+                apis.responseMemory().capacity(),
+                apis.fetch().capacity(),
+                apis.consume().capacity(),
+                apis.queues().streams().capacity(),
+                apis.traces().capacity(),
+                apis.security().capacity(),
+                apis.admin().capacity());
+        ofApis.forEach(capacity -> registry.register(capacity::usage));
+    }
+
+    private void registerGauges() {
+        BrokerGauges.Sources sources = new BrokerGauges.Sources(
+                settings.brokerId(),
+                Version.TEXT,
+                resources.readiness,
+                node.metadata,
+                node.leaders,
+                node.liveness::isAlive,
+                node.gateway,
+                apis.responseMemory()::bytes,
+                apis.consume()::streamCount,
+                node.caches::sizeBytes,
+                node.openLogs,
+                node.ledPartitions,
+                settings.diskReserve(),
+                node.diskReport,
+                resources.listeners.peers(),
+                health,
+                lags);
+        resources.metrics.registerGauges(sources);
+        resources.metrics.requests().observeFilterFailures(apis.fetch()::filterFailures);
+    }
+}

@@ -1,0 +1,221 @@
+package io.millrace.broker;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.api.metrics.SchedulerMeters;
+import io.millrace.api.metrics.ShareMeters;
+import io.millrace.api.metrics.TransactionMeters;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.group.GroupCoordinator;
+import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.group.assign.AssignorRegistry;
+import io.millrace.coordinator.group.state.GroupStateMachine;
+import io.millrace.coordinator.route.RouteCoordinator;
+import io.millrace.coordinator.route.RouteWorker;
+import io.millrace.coordinator.runtime.CoordinatorManager;
+import io.millrace.coordinator.runtime.CoordinatorSettings;
+import io.millrace.coordinator.runtime.CoordinatorType;
+import io.millrace.coordinator.scheduler.PayloadStore;
+import io.millrace.coordinator.scheduler.SchedulerClient;
+import io.millrace.coordinator.scheduler.SchedulerCoordinator;
+import io.millrace.coordinator.scheduler.SchedulerEffects;
+import io.millrace.coordinator.scheduler.state.SchedulerClock;
+import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
+import io.millrace.coordinator.share.DeadLetterTopics;
+import io.millrace.coordinator.share.ShareCoordinator;
+import io.millrace.coordinator.share.state.ShareLimits;
+import io.millrace.coordinator.transaction.MarkerWriter;
+import io.millrace.coordinator.transaction.OrphanedTransactionResolver;
+import io.millrace.coordinator.transaction.TransactionCoordinator;
+import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
+import io.millrace.coordinator.transaction.state.TransactionStateMachine;
+import io.millrace.coordinator.transfer.BackgroundAccess;
+import io.millrace.coordinator.transfer.InternalProducer;
+import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.replicas.LocalReplicaHost;
+import io.millrace.partition.replica.api.LeaderObserved;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * The wiring of the module {@code coordinator}: the five types of coordinator, and their clients.
+ *
+ * <p>Thread-safe after the {@link BrokerGuardian} actor has created it.
+ */
+final class CoordinatorWiring {
+    private static final int GROUPS_MAX = 10_000;
+    private static final int GROUP_MEMBERS_MAX = 1_000;
+    private static final long GROUP_BYTES_MAX =
+            Math.max(32 << 20, Runtime.getRuntime().maxMemory() / 32);
+
+    final GroupCoordinatorClient groups;
+    final TransactionCoordinatorClient transactions;
+    final SchedulerClient schedulers;
+    final PartitionReader reader;
+    final RouteCoordinator routes;
+    final BackgroundWorkMonitoring backgroundWork;
+
+    private final ProcessResources resources;
+    private final BrokerSettings settings;
+    private final NodeWiring node;
+    private final Supplier<ClusterMetadata> metadata;
+    private final InternalProducer producer;
+    private final PayloadStore payloads;
+    private final BackgroundAccess access;
+    private final ActorRef<CoordinatorManager.Command> manager;
+
+    CoordinatorWiring(ActorContext<?> context, ProcessResources resources, NodeWiring node) {
+        this.resources = resources;
+        this.settings = resources.settings;
+        this.node = node;
+        this.metadata = node.topics::metadata;
+        this.backgroundWork = new BackgroundWorkMonitoring(
+                resources.metrics, node.compaction::failingReplicas, NodeWiring::monotonicMillis);
+        this.reader = new PartitionReader(metadata, node.gateway);
+        this.producer = new InternalProducer(
+                metadata,
+                node.gateway,
+                node.leaders,
+                () -> node.liveSettings.get().messageBytesMax(),
+                settings.requestBytesMax(),
+                node.clocks::latestMillis);
+        this.payloads = new PayloadStore(metadata, node.gateway, reader);
+        this.access = new BackgroundAccess(node.authorizer(metadata), metadata, node.quotas);
+
+        this.groups = new GroupCoordinatorClient(metadata, node.gateway, node.controllerClient, groupLimits());
+        this.transactions = new TransactionCoordinatorClient(
+                metadata,
+                node.gateway,
+                node.controllerClient,
+                node.producerIds,
+                Math.toIntExact(settings.transactions().maxTimeout().toMillis()));
+        this.schedulers = new SchedulerClient(metadata, node.gateway, node.controllerClient, payloads);
+
+        this.routes = newRouteCoordinator();
+        List<CoordinatorType<?, ?, ?>> types = List.of(
+                newGroupCoordinator(), newTransactionCoordinator(), newShareCoordinator(), newScheduler(), routes);
+        this.manager = context.spawn(
+                CoordinatorManager.create(node.leaderDirectory, types, runtimeSettings()), "coordinators");
+        startOrphanCheck(context);
+
+        CapacityRegistry registry = resources.metrics.capacities();
+        registry.register(reader::usage);
+        registry.register(producer::usage);
+        registry.register(() ->
+                schedulers.usage(node.metadata.current(), settings.scheduling().pendingMax()));
+    }
+
+    /** Starts or stops a coordinator if the partition has one, and then updates the leader directory. */
+    void onLeaderObserved(LeaderObserved observed) {
+        manager.tell(new CoordinatorManager.Observed(observed));
+    }
+
+    private CoordinatorSettings runtimeSettings() {
+        return new CoordinatorSettings(
+                node.metadata,
+                NodeWiring::monotonicMillis,
+                System::currentTimeMillis,
+                CoordinatorSettings.Limits.withCheckpointBytes(LocalReplicaHost.GROUPS_SEGMENT_BYTES),
+                resources.metrics.capacities(),
+                backgroundWork);
+    }
+
+    private GroupStateMachine.Limits groupLimits() {
+        return new GroupStateMachine.Limits(
+                GROUPS_MAX,
+                GROUP_MEMBERS_MAX,
+                settings.groupOffsetsRetention().toMillis(),
+                settings.raft().staleLeaderMillisMax(),
+                settings.groupInitialRebalanceDelay().toMillis(),
+                GROUP_BYTES_MAX);
+    }
+
+    private GroupCoordinator newGroupCoordinator() {
+        return new GroupCoordinator(
+                groupLimits(), AssignorRegistry.discover(), node.authorizer(node.metadata::current));
+    }
+
+    private TransactionCoordinator newTransactionCoordinator() {
+        TransactionMeters meters = resources.metrics.transactions();
+        TransactionCoordinator coordinator = new TransactionCoordinator(
+                TransactionStateMachine.Limits.withIdExpiration(
+                        settings.transactions().idExpiration().toMillis()),
+                settings.brokerId(),
+                System::currentTimeMillis,
+                meters::recordEnded);
+        coordinator.connect(new MarkerWriter(metadata, node.gateway, groups, node.clocks::latestMillis));
+        meters.registerGauges(coordinator::inProgress, () -> coordinator.oldestAgeMillis(NodeWiring.monotonicMillis()));
+        return coordinator;
+    }
+
+    private ShareCoordinator newShareCoordinator() {
+        ShareMeters meters = resources.metrics.shares();
+        ShareCoordinator coordinator = new ShareCoordinator(
+                ShareLimits.DEFAULT, settings.brokerId(), node.clocks::agreedMillis, meters::record);
+        coordinator.connect(metadata, reader, producer, node.controllerClient, access);
+        meters.registerGauges(coordinator);
+        return coordinator;
+    }
+
+    private SchedulerCoordinator newScheduler() {
+        SchedulerClock clock = new SchedulerClock() {
+            @Override
+            public long lowerMillis() {
+                return node.clocks.retentionMillis(brokers());
+            }
+
+            @Override
+            public long upperMillis() {
+                return node.clocks.upperMedianMillis(brokers());
+            }
+
+            private int brokers() {
+                return node.metadata.current().knownBrokers().size();
+            }
+        };
+        SchedulerMeters meters = resources.metrics.scheduler();
+        // Disk space is freed in whole segments, so copying payloads for less garbage would gain nothing.
+        SchedulerStateMachine.Limits limits = new SchedulerStateMachine.Limits(
+                settings.scheduling().pendingMax(),
+                settings.scheduling().cleanupInterval().toMillis(),
+                Math.min(LocalReplicaHost.PAYLOAD_SEGMENT_BYTES, settings.log().segmentBytes()));
+        SchedulerCoordinator coordinator = new SchedulerCoordinator(limits, clock, meters);
+        coordinator.connect(new SchedulerEffects(metadata, payloads, producer, node.controllerClient, backgroundWork));
+        meters.registerPending(coordinator::pending);
+        return coordinator;
+    }
+
+    private RouteCoordinator newRouteCoordinator() {
+        DeadLetterTopics deadLetters = new DeadLetterTopics(metadata, node.controllerClient);
+        RouteCoordinator coordinator = new RouteCoordinator();
+        coordinator.connect(new RouteWorker(
+                reader, producer, deadLetters, access, error -> error.describe().message()));
+        resources.metrics.registerRoutes(coordinator);
+        return coordinator;
+    }
+
+    private void startOrphanCheck(ActorContext<?> context) {
+        OrphanedTransactionResolver resolver = new OrphanedTransactionResolver(
+                node.ledPartitions,
+                node::isLedLocally,
+                node.gateway,
+                transactions,
+                groups,
+                node.clocks::latestMillis,
+                resources.metrics.transactions().orphanCounter());
+        Duration interval = settings.transactions().orphanCheckInterval();
+        context.spawn(
+                Behaviors.<Runnable>withTimers(timers -> {
+                    timers.startTimerWithFixedDelay(resolver::check, interval);
+                    return Behaviors.receiveMessage(check -> {
+                        check.run();
+                        return Behaviors.same();
+                    });
+                }),
+                "orphaned-transactions");
+    }
+}

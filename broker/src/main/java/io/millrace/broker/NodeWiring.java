@@ -1,0 +1,368 @@
+package io.millrace.broker;
+
+import akka.actor.CoordinatedShutdown;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.api.admin.PartitionShares;
+import io.millrace.api.health.ClusterClock;
+import io.millrace.api.metadata.TopicLookup;
+import io.millrace.api.metrics.RequestMeters;
+import io.millrace.api.tracing.OpenTelemetryWriteTracer;
+import io.millrace.controller.Controller;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.capacity.CapacityRegistry;
+import io.millrace.node.cluster.controller.ControllerClient;
+import io.millrace.node.cluster.controller.LoadReporter;
+import io.millrace.node.cluster.controller.ProducerIdManager;
+import io.millrace.node.cluster.membership.ControllerProxy;
+import io.millrace.node.cluster.membership.MembershipManager;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.config.LiveSettings;
+import io.millrace.node.replicas.LocalReplicaHost;
+import io.millrace.node.replicas.ReplicaManager;
+import io.millrace.node.routing.InspectionService;
+import io.millrace.node.routing.LeaderDirectory;
+import io.millrace.node.routing.LeaderView;
+import io.millrace.node.routing.PartitionGateway;
+import io.millrace.node.routing.ReplicaInspector;
+import io.millrace.node.routing.RequestRouter;
+import io.millrace.node.routing.WriteTracer;
+import io.millrace.node.security.Authorizer;
+import io.millrace.node.security.authorization.AclAuthorizer;
+import io.millrace.node.security.quota.QuotaMetrics;
+import io.millrace.node.security.quota.QuotaScheduler;
+import io.millrace.node.security.quota.Quotas;
+import io.millrace.node.storage.DiskMonitor;
+import io.millrace.node.storage.DiskReport;
+import io.millrace.partition.dispatch.ClientDispatchers;
+import io.millrace.partition.hosting.Scrubber;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.ElectionLimiter;
+import io.millrace.partition.raft.runtime.ReassignmentThrottle;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.transport.PeerMessaging;
+import io.millrace.partition.raft.transport.PeerRoute;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.compaction.CompactionScheduler;
+import io.millrace.protocol.PartitionKey;
+import java.nio.file.Files;
+import java.time.Clock;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * The wiring of the module {@code node}: the replicas, request routing, quotas, and the Akka membership with the
+ * controller singleton.
+ *
+ * <p>The fields are thread-safe. Only the {@link BrokerGuardian} actor may call the methods that start something.
+ */
+final class NodeWiring {
+    private static final String MEMBERSHIP = "membership";
+    private static final String REPLICA_MANAGER = "replica-manager";
+
+    final MetadataView metadata;
+    final BrokerLiveness liveness;
+    final LiveSettings liveSettings;
+    final TopicLookup topics;
+    final LeaderView leaders = new LeaderView();
+    final LedPartitions ledPartitions = new LedPartitions();
+    final DiskReport diskReport = new DiskReport();
+    final OpenLogs openLogs = new OpenLogs();
+    final ClusterClock clocks = new ClusterClock(System::currentTimeMillis, NodeWiring::monotonicMillis);
+    final CacheBudget caches;
+    final CompactionScheduler compaction;
+    final LocalReplicaHost replicas;
+    final ActorRef<LeaderDirectory.Command> leaderDirectory;
+    final PartitionGateway gateway;
+    final InspectionService inspection;
+    final Quotas quotas;
+    final ProducerIdManager producerIds;
+    final ActorRef<ControllerCommand> controller;
+    final ControllerClient controllerClient;
+
+    private final ActorContext<?> context;
+    private final ProcessResources resources;
+    private final BrokerSettings settings;
+    private final ControllerProxy controllerProxy = new ControllerProxy(NodeWiring::monotonicMillis);
+
+    /** Set by {@link #start}, before which no replica runs. */
+    private volatile Consumer<LeaderObserved> leaderObserver = observed -> {};
+
+    NodeWiring(ActorContext<?> context, ProcessResources resources) {
+        ActorSystem<Void> system = context.getSystem();
+        this.context = context;
+        this.resources = resources;
+        this.settings = resources.settings;
+        this.metadata = resources.metadata;
+        this.liveness = resources.liveness;
+        this.liveSettings = new LiveSettings(settings, () -> metadata.current().brokerSettings());
+        this.topics = new TopicLookup(metadata::current, resources.readiness);
+
+        this.caches = new CacheBudget(settings.cache());
+        this.compaction = new CompactionScheduler(
+                settings.compaction(),
+                () -> diskReport.state().freeBytes() - settings.diskReserve().bytes(),
+                clocks::latestMillis);
+        resources.metrics.registerCompaction(compaction);
+        startDiskMonitors();
+        this.leaderDirectory = context.spawn(LeaderDirectory.create(settings.brokerId(), leaders), "leader-directory");
+        LeaderDirectory.connect(leaderDirectory, PeerMessaging.of(system));
+        this.replicas = new LocalReplicaHost(
+                context,
+                liveSettings,
+                resources.dataDirectory,
+                metadata,
+                liveness,
+                startLeaderObserver(),
+                resources.listeners.peers(),
+                this::replicaContext);
+
+        this.gateway = startGateway();
+        this.inspection = startInspection();
+        this.quotas = createQuotas();
+
+        this.producerIds = new ProducerIdManager(system, replicas.metadataReplica(), metadata, settings.brokerId());
+        this.controller = context.spawn(controllerProxy.behavior(), "controller-proxy");
+        this.controllerClient = new ControllerClient(
+                system, controller, () -> metadata.current().appliedIndex());
+        registerCapacities();
+    }
+
+    /** The monotonic clock that all components use for timeouts and deadlines. */
+    static long monotonicMillis() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+
+    /** Returns an authorizer that applies the ACLs of this metadata if security is enabled. */
+    Authorizer authorizer(Supplier<ClusterMetadata> metadata) {
+        return settings.security().enabled()
+                ? new AclAuthorizer(
+                        settings.security().superUsers(), () -> metadata.get().security())
+                : Authorizer.ALLOW_ALL;
+    }
+
+    boolean isLedLocally(PartitionKey partition) {
+        return leaders.leaderOf(partition)
+                .filter(leader -> leader.broker().equals(OptionalInt.of(settings.brokerId())))
+                .isPresent();
+    }
+
+    boolean isSuspected(int brokerId) {
+        PeerRoute route = resources.listeners.peers().routes().get(brokerId);
+        return route != null && route.suspected();
+    }
+
+    /**
+     * Opens the metadata replica and accepts messages from peers, which can start other replicas.
+     *
+     * @param observer receives the leader changes that the local replicas see
+     */
+    void start(Consumer<LeaderObserved> observer) {
+        leaderObserver = observer;
+        PeerMessaging.of(context.getSystem()).start();
+        replicas.metadataReplica().tell(ReplicaMessage.Open.INSTANCE);
+        startLoadReporter();
+    }
+
+    /**
+     * Starts the replica manager unless it is running. The data directory must be registered: until then it is unknown
+     * whether the directory lacks replicas that the cluster has assigned to this broker.
+     */
+    void startReplicaManager() {
+        if (context.getChild(REPLICA_MANAGER).isPresent()) {
+            return;
+        }
+        context.spawn(
+                ReplicaManager.create(
+                        settings.brokerId(),
+                        metadata,
+                        () -> liveSettings.get().retention(),
+                        replicas,
+                        leaderDirectory,
+                        controller,
+                        resources.dataDirectory.replicas(),
+                        context.getSystem().dispatchers().lookup(logDispatcher())),
+                REPLICA_MANAGER);
+    }
+
+    /** Starts to join the Akka cluster, unless that has begun. It runs on Akka's own threads, away from all data. */
+    void startMembership(BooleanSupplier hasUnusableReplica, Consumer<MembershipManager.Event> listener) {
+        if (context.getChild(MEMBERSHIP).isEmpty()) {
+            var services = new MembershipManager.Services(
+                    resources.listeners.peers(),
+                    metadata,
+                    liveness,
+                    () -> !ledPartitions.hasLaggingMembers() && !hasUnusableReplica.getAsBoolean(),
+                    replicas.metadataReplica()::tell,
+                    replicas::isShardRunning,
+                    controllerProxy,
+                    controllerBehavior());
+            context.spawn(
+                    MembershipManager.create(settings.cluster(), resources.rejoinPolicy, services, listener),
+                    MEMBERSHIP,
+                    DispatcherSelector.fromConfig("akka.actor.internal-dispatcher"));
+        }
+    }
+
+    private ActorRef<LeaderObserved> startLeaderObserver() {
+        Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
+            leaderObserver.accept(observed);
+            return Behaviors.same();
+        });
+        return context.spawn(forwarder, "leader-observer");
+    }
+
+    private void startDiskMonitors() {
+        context.spawn(
+                DiskMonitor.create(
+                        settings.diskReserve(),
+                        () -> Files.getFileStore(resources.dataDirectory.path()).getUsableSpace(),
+                        diskReport),
+                "disk-watch",
+                logDispatcher());
+        if (settings.scrubBytesPerSecond() > 0) {
+            context.spawn(
+                    Scrubber.create(openLogs, settings.scrubBytesPerSecond(), settings.scrubInterval()),
+                    "scrubber",
+                    logDispatcher());
+        }
+    }
+
+    private ReplicaContext replicaContext(PeerRouter router) {
+        return new ReplicaContext(
+                Disk.in(resources.dataDirectory.replicas(), diskReport::space),
+                openLogs,
+                ledPartitions,
+                settings.raft(),
+                settings.log(),
+                caches,
+                router,
+                resources.listeners.peers(),
+                new ElectionLimiter(),
+                new ReassignmentThrottle(() -> liveSettings.get().reassignmentBytesPerSecond()),
+                resources.metrics.replicas(),
+                NodeWiring::monotonicMillis,
+                clocks::agreedMillis);
+    }
+
+    private Behavior<ControllerCommand> controllerBehavior() {
+        return Controller.create(
+                settings.brokerId(),
+                replicas.metadataReplica()::tell,
+                replicas,
+                metadata,
+                liveness,
+                liveSettings,
+                resources::clusterId,
+                Clock.systemUTC());
+    }
+
+    private void startLoadReporter() {
+        context.spawn(
+                LoadReporter.create(
+                        settings.brokerId(),
+                        ledPartitions,
+                        () -> diskReport.space() != DiskSpace.NORMAL,
+                        controller,
+                        settings.leaderBalance().reportInterval(),
+                        System::nanoTime),
+                "load-reporter");
+    }
+
+    private PartitionGateway startGateway() {
+        List<ActorRef<RequestRouter.Command>> routers = new ArrayList<>();
+        for (int i = 0; i < settings.clientListener().routers(); i++) {
+            routers.add(context.spawn(
+                    RequestRouter.create(
+                            leaders, leaderDirectory, replicas, this::clientAddressOf, NodeWiring::monotonicMillis),
+                    "request-router-" + i));
+        }
+
+        return new PartitionGateway(
+                routers,
+                NodeWiring::monotonicMillis,
+                () -> liveSettings.get().clientListener().pendingBytesMax(),
+                () -> liveSettings.get().clientListener().pendingRequestsMax(),
+                resources.metrics.requests(),
+                startTracer(),
+                ClientDispatchers.requests(context.getSystem()),
+                authorizer(metadata::current)::isSuperUser);
+    }
+
+    private WriteTracer startTracer() {
+        if (!settings.tracing().enabled()) {
+            return WriteTracer.NONE;
+        }
+        var tracer = OpenTelemetryWriteTracer.exporting(settings);
+        CoordinatedShutdown.get(context.getSystem())
+                .addTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate(), "export-spans", tracer::shutDown);
+        return tracer;
+    }
+
+    private InspectionService startInspection() {
+        ActorSystem<Void> system = context.getSystem();
+        return new InspectionService(
+                leaders,
+                leaderDirectory,
+                context.spawn(
+                        ReplicaInspector.create(replicas),
+                        "replica-inspector",
+                        DispatcherSelector.fromConfig(ClientDispatchers.COORDINATORS)),
+                behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()),
+                ClientDispatchers.requests(system));
+    }
+
+    private Quotas createQuotas() {
+        RequestMeters meters = resources.metrics.requests();
+
+        return new Quotas(
+                () -> metadata.current().security().quotas(),
+                authorizer(metadata::current)::isSuperUser,
+                () -> Math.max(
+                        liveSettings.get().clientListener().pendingBytesMax() / 2, 2L * settings.requestBytesMax()),
+                QuotaScheduler.system(ClientDispatchers.requests(context.getSystem())),
+                new QuotaMetrics(
+                        meters::recordProduceThrottle, meters::recordFetchThrottle, meters::recordConnectionOverQuota));
+    }
+
+    private void registerCapacities() {
+        CapacityRegistry registry = resources.metrics.capacities();
+        registry.register(controllerClient::usage);
+        registry.register(inspection::usage);
+        registry.register(() -> PartitionShares.of(metadata.current()).usage());
+        gateway.capacities().forEach(capacity -> registry.register(capacity::usage));
+    }
+
+    private Optional<String> clientAddressOf(int brokerId, String listener) {
+        return metadata.current()
+                .broker(brokerId)
+                .flatMap(broker -> broker.endpoint(listener))
+                .map(Endpoint::toString);
+    }
+
+    private static DispatcherSelector logDispatcher() {
+        return DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER);
+    }
+}

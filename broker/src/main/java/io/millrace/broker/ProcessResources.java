@@ -1,0 +1,99 @@
+package io.millrace.broker;
+
+import akka.actor.BootstrapSetup;
+import akka.actor.setup.ActorSystemSetup;
+import io.millrace.api.health.Readiness;
+import io.millrace.api.metrics.BrokerMetrics;
+import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.logging.AuditOutput;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.node.cluster.ArteryTls;
+import io.millrace.node.cluster.BootstrapService;
+import io.millrace.node.cluster.membership.AkkaMembers;
+import io.millrace.node.cluster.membership.RejoinPolicy;
+import io.millrace.node.config.BrokerSettings;
+import io.millrace.node.security.audit.AuditLog;
+import io.millrace.node.security.tls.BrokerTls;
+import io.millrace.node.storage.DataDirectory;
+import io.millrace.node.storage.NativeLibraries;
+import io.millrace.partition.raft.journal.JournalFsyncListener;
+import io.millrace.partition.raft.transport.PeerId;
+import io.millrace.partition.raft.transport.PeerMessaging;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Optional;
+
+/** What a broker opens before its actor system starts, and closes after that system has terminated. */
+final class ProcessResources implements AutoCloseable {
+    final BrokerSettings settings;
+    final RejoinPolicy rejoinPolicy;
+    final DataDirectory dataDirectory;
+    final BrokerListeners listeners;
+    final BootstrapService bootstrap;
+    final BrokerMetrics metrics;
+    final AuditLog audit;
+    final Readiness readiness = new Readiness();
+    final ManagementBackend management = new ManagementBackend();
+    final MetadataView metadata = new MetadataView();
+    final BrokerLiveness liveness = new BrokerLiveness();
+
+    /** The latest first. */
+    private final Deque<Runnable> closers = new ArrayDeque<>();
+
+    /** Locks the data directory and opens the replication port. Nothing stays open after a failure. */
+    ProcessResources(BrokerSettings settings, RejoinPolicy rejoinPolicy) {
+        this.settings = settings;
+        this.rejoinPolicy = rejoinPolicy;
+        this.dataDirectory = DataDirectory.open(settings);
+        closers.push(dataDirectory::close);
+        try {
+            PortCheck.check(settings);
+            NativeLibraries.load(dataDirectory.nativeLibraries());
+            this.metrics = new BrokerMetrics(settings.metricsTopicsMax());
+            closers.push(metrics::close);
+            AuditOutput auditOutput = AuditOutput.open(settings.security().auditFile());
+            closers.push(auditOutput::close);
+            this.audit = new AuditLog(settings.brokerId(), auditOutput::write, metrics.requests()::recordDenial);
+            closers.push(audit::flush);
+            this.listeners = BrokerListeners.open(settings, this::clusterId);
+            closers.push(listeners::close);
+            listeners.enforceRevocations(metadata);
+            this.bootstrap = new BootstrapService(
+                    settings, dataDirectory, tls(), listeners.peers().self(), liveness);
+        } catch (RuntimeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    /** Returns the objects that Akka passes to the extensions that it creates itself. */
+    ActorSystemSetup actorSystemSetup() {
+        PeerId self = listeners.peers().self();
+        ActorSystemSetup setup = ActorSystemSetup.create(
+                BootstrapSetup.create(AkkaMembers.withBootId(settings.akka(), self.bootId())),
+                PeerMessaging.setup(listeners.peers()),
+                management,
+                bootstrap,
+                listeners.limits(),
+                new JournalFsyncListener(metrics::recordJournalFsync));
+        return tls().map(
+                        tls -> setup.and(ArteryTls.setup(tls, listeners.limits().clusterHandshakes())))
+                .orElse(setup);
+    }
+
+    /** Returns the source of TLS engines, or empty if security is off. */
+    Optional<BrokerTls> tls() {
+        return listeners.tls();
+    }
+
+    /** Returns the cluster id. It is empty only before the broker has joined, when it exchanges nothing with peers. */
+    String clusterId() {
+        return dataDirectory.clusterId().orElse("");
+    }
+
+    @Override
+    public void close() {
+        closers.forEach(Runnable::run);
+    }
+}
