@@ -246,7 +246,7 @@
         <artifactId>nimbus-jose-jwt</artifactId>
         <version>10.10</version>
       </dependency>
-      <!-- The token buckets of quotas. -->
+      <!-- The token buckets of quotas, reassignments and compaction. -->
       <dependency>
         <groupId>com.bucket4j</groupId>
         <artifactId>bucket4j_jdk17-core</artifactId>

@@ -47,10 +47,6 @@
       <artifactId>nimbus-jose-jwt</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.bucket4j</groupId>
-      <artifactId>bucket4j_jdk17-core</artifactId>
-    </dependency>
-    <dependency>
       <groupId>io.millrace</groupId>
       <artifactId>millrace-partition</artifactId>
       <version>${project.version}</version>

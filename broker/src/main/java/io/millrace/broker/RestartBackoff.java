@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import io.millrace.partition.pacing.Backoff;
 import java.time.Duration;
 
 /**
@@ -10,9 +11,7 @@ final class RestartBackoff {
     /** A run is healthy if the broker was ready for at least this long. */
     static final Duration HEALTHY_RUN = Duration.ofSeconds(30);
 
-    private static final long DELAY_SECONDS_MAX = 30;
-
-    private long nextDelaySeconds;
+    private Duration nextDelay = Duration.ZERO;
 
     /**
      * Returns the delay before the next start.
@@ -20,8 +19,8 @@ final class RestartBackoff {
      * @param readyFor how long the broker was ready in the run that just ended; zero if it never became ready
      */
     Duration next(Duration readyFor) {
-        long delaySeconds = readyFor.compareTo(HEALTHY_RUN) >= 0 ? 0 : nextDelaySeconds;
-        nextDelaySeconds = Math.min(Math.max(1, 2 * delaySeconds), DELAY_SECONDS_MAX);
-        return Duration.ofSeconds(delaySeconds);
+        Duration delay = readyFor.compareTo(HEALTHY_RUN) >= 0 ? Duration.ZERO : nextDelay;
+        nextDelay = Backoff.BROKER_RESTART.after(delay);
+        return delay;
     }
 }

@@ -24,9 +24,6 @@ interface ConsumeBackend {
     /** The timeout of a request, in addition to the time that it asks the server to wait. */
     long TIMEOUT_MILLIS = 5_000;
 
-    /** The delay before a failed request is sent again. */
-    long RETRY_DELAY_MILLIS = 250;
-
     /** The callbacks of one request. */
     record RequestCallback<R>(Consumer<R> onResponse, Consumer<ApiError> onError) {}
 

@@ -2,6 +2,7 @@ package io.millrace.api.consume;
 
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
 import io.millrace.node.error.ApiError;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitResult;
@@ -403,7 +404,7 @@ final class ConsumeSession implements StreamMembership.Listener {
             boolean retry = outcomes.get(i).getError().getRetryDelayMillis() > 0;
             partition.finishCommit(retry);
             if (retry) {
-                commitAtMillis = clock.getAsLong() + ConsumeBackend.RETRY_DELAY_MILLIS;
+                commitAtMillis = clock.getAsLong() + Backoff.ELECTION.delayMillis();
             } else if (partition.equals(partitions.get(partition.id()))) { // otherwise, release() has sent a result
                 results.add(outcomes.get(i));
             }
@@ -414,6 +415,6 @@ final class ConsumeSession implements StreamMembership.Listener {
         if (!OwnedPartition.isRetriable(error)) {
             onFailure(error);
         }
-        return clock.getAsLong() + ConsumeBackend.RETRY_DELAY_MILLIS;
+        return clock.getAsLong() + Backoff.ELECTION.delayMillis();
     }
 }

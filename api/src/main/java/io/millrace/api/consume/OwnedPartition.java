@@ -3,6 +3,7 @@ package io.millrace.api.consume;
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
 import io.millrace.api.memory.OutboundResponse;
 import io.millrace.node.error.ApiError;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchedPartition;
@@ -203,7 +204,7 @@ final class OwnedPartition {
     }
 
     private void backOff() {
-        retryAtMillis = clock.getAsLong() + ConsumeBackend.RETRY_DELAY_MILLIS;
+        retryAtMillis = clock.getAsLong() + Backoff.ELECTION.delayMillis();
     }
 
     boolean hasRecords() {

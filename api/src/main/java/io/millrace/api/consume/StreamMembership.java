@@ -2,6 +2,7 @@ package io.millrace.api.consume;
 
 import io.millrace.api.consume.ConsumeBackend.RequestCallback;
 import io.millrace.node.error.ApiError;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.LeaveGroupRequest;
@@ -156,7 +157,7 @@ final class StreamMembership {
     }
 
     private void onHeartbeatError(ApiError error) {
-        retryAtMillis = clock.getAsLong() + ConsumeBackend.RETRY_DELAY_MILLIS;
+        retryAtMillis = clock.getAsLong() + Backoff.ELECTION.delayMillis();
         if (isFenced(error)) {
             lose();
         } else if (!error.temporary()) {
@@ -182,7 +183,7 @@ final class StreamMembership {
                         .build(),
                 new RequestCallback<>(response -> state = State.LEFT, error -> {
                     inFlight = false;
-                    retryAtMillis = clock.getAsLong() + ConsumeBackend.RETRY_DELAY_MILLIS;
+                    retryAtMillis = clock.getAsLong() + Backoff.ELECTION.delayMillis();
                     state = error.temporary() ? State.LEAVING : State.LEFT;
                 }));
     }

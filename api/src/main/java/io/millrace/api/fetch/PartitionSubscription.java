@@ -15,6 +15,7 @@ import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.security.Operation;
@@ -43,9 +44,6 @@ final class PartitionSubscription {
     private static final Duration WAIT = Duration.ofSeconds(5);
     /** How long a read keeps its place in the quota's queue before it is silently repeated. */
     private static final Duration THROTTLE_WAIT = Duration.ofSeconds(30);
-
-    /** The delay before the retry after a reported error. */
-    private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
     /** The state of the subscription before each step. */
     private sealed interface Position {
@@ -293,7 +291,7 @@ final class PartitionSubscription {
         return CompletableFuture.supplyAsync(
                 () -> next,
                 CompletableFuture.delayedExecutor(
-                        RETRY_DELAY.toMillis(),
+                        Backoff.UNAVAILABLE.delayMillis(),
                         TimeUnit.MILLISECONDS,
                         Tenant.current().on(executor)));
     }

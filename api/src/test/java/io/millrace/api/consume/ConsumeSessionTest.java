@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Message;
 import io.millrace.api.memory.OutboundResponse;
 import io.millrace.node.error.ApiError;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
 import io.millrace.protocol.v1.CommitResult;
@@ -39,7 +40,7 @@ class ConsumeSessionTest {
     private static final int WINDOW = 10;
     private static final int PROCESSING_MILLIS = 20_000;
     private static final int SESSION_MILLIS = 30_000;
-    private static final long RETRY = ConsumeBackend.RETRY_DELAY_MILLIS;
+    private static final long RETRY = Backoff.ELECTION.delayMillis();
     private static final ApiError UNAVAILABLE = new ApiError.CoordinatorUnavailable("failover");
     private static final ApiError NO_LEADER = new ApiError.NoLeader("t", 0, OptionalInt.empty(), Optional.empty());
 

@@ -136,7 +136,7 @@ class WriteTracingTest {
                 .build();
         Payload records =
                 Payload.wrap(batch(Stream.of(parent(1)), 1, Compression.NONE).toByteArray());
-        return Objects.requireNonNull(new OpenTelemetryWriteTracer(provider, 16, String::valueOf)
+        return Objects.requireNonNull(new OpenTelemetryWriteTracer(provider, 16)
                 .start(new PartitionTarget("orders", 1, 0), new PartitionRequest.Produce(records, 1)));
     }
 

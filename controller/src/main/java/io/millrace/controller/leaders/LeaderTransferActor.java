@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -23,11 +24,6 @@ import java.util.OptionalInt;
  * to the leader, and reports the result.
  */
 public final class LeaderTransferActor extends AbstractBehavior<LeaderTransferActor.Command> {
-    /**
-     * During an election a replica may redirect to a broker that is not the leader yet or any more. A new leader also
-     * does not know its followers' progress yet.
-     */
-    private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
     sealed interface Command {}
 
@@ -126,7 +122,9 @@ public final class LeaderTransferActor extends AbstractBehavior<LeaderTransferAc
     }
 
     private void retryLater(int broker) {
-        timers.startSingleTimer(new Retry(broker), RETRY_DELAY);
+        // During an election a replica may redirect to a broker that is not the leader yet or any more. A new leader
+        // also does not know its followers' progress yet.
+        timers.startSingleTimer(new Retry(broker), Backoff.BUSY.delay());
     }
 
     private int nextReplica() {

@@ -15,6 +15,7 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.net.ClientText;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
@@ -53,8 +54,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMessage> {
     private static final int READ_BYTES = 1 << 20;
-    private static final Duration RETRY_DELAY = Duration.ofMillis(100);
-    private static final Duration FAULT_DELAY = Duration.ofSeconds(1);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(2);
     private static final int ERROR_CHARS_MAX = 500;
     private static final int LOGGED_PROBLEMS_MAX = 100;
@@ -200,7 +199,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
             scheduleExpiry();
         } catch (RuntimeException e) {
             getContext().getLog().error("The coordinator of {} failed and will load its log again", replica, e);
-            unload(PartitionReply.OutcomeUnknown::new, FAULT_DELAY);
+            unload(PartitionReply.OutcomeUnknown::new, Backoff.FAULT.delay());
         }
         return this;
     }
@@ -222,7 +221,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
 
     private void load() {
         if (writes.hasWritesInFlight()) {
-            timers.startSingleTimer(Timer.LOAD, RETRY_DELAY);
+            timers.startSingleTimer(Timer.LOAD, Backoff.BUSY.delay());
         } else {
             loading = new Loading();
             partition.tell(new PartitionCommand.GetOffsets(++lastRequestId, replies));
@@ -240,7 +239,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         } else {
             // The partition is busy, a read failed, or the log was truncated meanwhile. A replica that has failed
             // permanently loses leadership, which stops this coordinator.
-            unload(PartitionReply.OutcomeUnknown::new, RETRY_DELAY);
+            unload(PartitionReply.OutcomeUnknown::new, Backoff.BUSY.delay());
             return;
         }
         if (load.offset < load.endOffset) {
@@ -578,7 +577,7 @@ public final class CoordinatorActor<C, R, P> extends AbstractBehavior<ReplicaMes
         if (serving != null && reply instanceof PartitionReply.Produced) {
             serving.checkpointer().advance();
         } else if (serving != null) {
-            unload(WritePipeline.errorFor(reply), RETRY_DELAY);
+            unload(WritePipeline.errorFor(reply), Backoff.BUSY.delay());
         }
     }
 

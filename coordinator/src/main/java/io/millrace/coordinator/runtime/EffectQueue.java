@@ -2,6 +2,7 @@ package io.millrace.coordinator.runtime;
 
 import io.millrace.partition.dispatch.FairQueue;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.pacing.Backoff;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,14 +18,12 @@ final class EffectQueue {
     // The limits of one tenant. All tenants together have twice as many.
     static final int IN_FLIGHT_MAX = 1_024;
     static final int MESSAGE_RETRIES_MAX = 16;
-    private static final long BACKOFF_MILLIS_MIN = 100;
-    private static final long BACKOFF_MILLIS_MAX = 5_000;
 
     /** The latest of the consecutive failed attempts with one retry key. */
     record Failure(Effect effect, String error, long sinceMillis, boolean isFirst) {
         /** Grows with the outage, so that it adds at most a quarter to it. */
         long backoffMillis(long nowMillis) {
-            return Math.max(BACKOFF_MILLIS_MIN, Math.min(BACKOFF_MILLIS_MAX, (nowMillis - sinceMillis) / 4));
+            return Backoff.BACKGROUND_WRITE.boundMillis((nowMillis - sinceMillis) / 4);
         }
     }
 

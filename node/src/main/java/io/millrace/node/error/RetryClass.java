@@ -1,5 +1,6 @@
 package io.millrace.node.error;
 
+import io.millrace.partition.pacing.Backoff;
 import java.time.Duration;
 
 /**
@@ -15,17 +16,17 @@ public record RetryClass(boolean temporary, Duration delay) {
     static final RetryClass IF_REPEATABLE = new RetryClass(true, Duration.ZERO);
 
     /** A client can retry on a new connection, but an open stream cannot. */
-    static final RetryClass WITH_NEW_SESSION = new RetryClass(false, Duration.ofMillis(100));
+    static final RetryClass WITH_NEW_SESSION = new RetryClass(false, Backoff.BUSY.delay());
 
     /** The approximate time to write a transaction's markers. */
     static final RetryClass AFTER_TRANSACTION = afterMillis(20);
 
-    static final RetryClass AFTER_OVERLOAD = afterMillis(100);
-    static final RetryClass AFTER_ELECTION = afterMillis(250);
-    static final RetryClass AFTER_STARTUP = afterMillis(500);
+    static final RetryClass AFTER_OVERLOAD = new RetryClass(true, Backoff.BUSY.delay());
+    static final RetryClass AFTER_ELECTION = new RetryClass(true, Backoff.ELECTION.delay());
+    static final RetryClass AFTER_STARTUP = new RetryClass(true, Backoff.UNAVAILABLE.delay());
 
     /** An operator has to act, for example to free disk space. */
-    static final RetryClass AFTER_INTERVENTION = afterMillis(1_000);
+    static final RetryClass AFTER_INTERVENTION = new RetryClass(true, Backoff.FAULT.delay());
 
     static RetryClass afterMillis(long millis) {
         return new RetryClass(true, Duration.ofMillis(millis));

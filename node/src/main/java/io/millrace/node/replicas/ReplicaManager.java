@@ -15,6 +15,7 @@ import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.node.routing.LeaderDirectory;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
@@ -44,15 +45,12 @@ import java.util.function.Supplier;
  * still contain a deleted one.
  */
 public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
-    /** The delay before resending. Replicas are unreachable until this broker is Up in the Akka cluster. */
-    private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
     private static final Duration RESEND_INTERVAL = Duration.ofSeconds(5);
 
     /** The delay that batches reassignments which complete at about the same time. */
     private static final Duration REPORT_DELAY = Duration.ofMillis(50);
 
-    private static final Duration REPORT_RETRY_DELAY = Duration.ofSeconds(1);
     private static final int REPORT_SIZE_MAX = 500;
 
     public sealed interface Command {}
@@ -308,7 +306,8 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
         toReconfigure.removeIf(replica -> replicas.send(replica, PartitionControl.Reconfigure.INSTANCE));
         unsentReassignments.entrySet().removeIf(command -> replicas.send(command.getKey(), command.getValue()));
         if (!toOpen.isEmpty() || !toReconfigure.isEmpty() || !unsentReassignments.isEmpty()) {
-            timers.startSingleTimer(Retry.INSTANCE, RETRY_DELAY);
+            // Replicas are unreachable until this broker is Up in the Akka cluster.
+            timers.startSingleTimer(Retry.INSTANCE, Backoff.PROPAGATION.delay());
         }
     }
 
@@ -337,9 +336,9 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
                     completedReassignments.values().stream()
                             .limit(REPORT_SIZE_MAX)
                             .toList(),
-                    REPORT_RETRY_DELAY.toMillis(),
+                    Backoff.FAULT.delayMillis(),
                     controllerReplies));
-            timers.startSingleTimer(Report.INSTANCE, REPORT_RETRY_DELAY);
+            timers.startSingleTimer(Report.INSTANCE, Backoff.FAULT.delay());
         }
         return this;
     }

@@ -7,13 +7,13 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.SerialName;
 import io.millrace.protocol.PartitionKey;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -38,7 +38,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Command> {
     private static final String SERVICE = "leader-directory";
-    private static final Duration RESEND_DELAY = Duration.ofSeconds(1);
 
     public sealed interface Command {}
 
@@ -295,7 +294,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     private void send(ActorRef<Command> peer, PendingLeaderUpdates claims) {
         peer.tell(new Claims(claims.number(), claims.inFlight(), brokerId));
         if (!timers.isTimerActive(Resend.INSTANCE)) {
-            timers.startSingleTimer(Resend.INSTANCE, RESEND_DELAY);
+            timers.startSingleTimer(Resend.INSTANCE, Backoff.FAULT.delay());
         }
     }
 

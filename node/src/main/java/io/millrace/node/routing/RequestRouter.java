@@ -8,6 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.node.error.ApiError;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.transport.PeerMessaging;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -47,8 +48,6 @@ import org.jspecify.annotations.Nullable;
  * finds the leader itself.
  */
 public final class RequestRouter extends AbstractBehavior<RequestRouter.Command> {
-    /** The retry delay after a "not leader" response while the directory knows no other leader, and after a full send window. */
-    static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
     public sealed interface Command {}
 
@@ -303,7 +302,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
     private void scheduleRetry(PartitionKey key) {
         if (!timers.isTimerActive(key)) {
-            timers.startSingleTimer(key, new Retry(key), RETRY_DELAY);
+            timers.startSingleTimer(key, new Retry(key), Backoff.PROPAGATION.delay());
         }
     }
 

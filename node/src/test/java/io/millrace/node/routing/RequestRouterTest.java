@@ -10,6 +10,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
@@ -144,7 +145,7 @@ class RequestRouterTest {
             sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
         }
         first.expectNoMessage(Duration.ZERO);
-        advance(RequestRouter.RETRY_DELAY.toMillis());
+        advance(Backoff.PROPAGATION.delayMillis());
 
         produce(3);
 

@@ -9,14 +9,13 @@ import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.replica.api.PartitionControl;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.List;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -30,8 +29,6 @@ import org.jspecify.annotations.Nullable;
  * use it directly.
  */
 public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
-    private static final Duration REOPEN_AFTER_MIN = Duration.ofSeconds(1);
-    private static final Duration REOPEN_AFTER_MAX = Duration.ofMinutes(1);
 
     private final Function<InstanceContext, Behavior<ReplicaMessage>> replicaFactory;
     private final LongSupplier monotonicMillis;
@@ -39,7 +36,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
 
     private ActorRef<ReplicaMessage> replica;
     private long startedMillis;
-    private Duration reopenAfter = REOPEN_AFTER_MIN;
+    private Duration reopenAfter = Backoff.REPLICA_RESTART.delay();
     private boolean deleting;
     private PartitionControl.@Nullable Reassign reassignment;
 
@@ -176,10 +173,8 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
 
     private void restart() {
         boolean failedQuickly = monotonicMillis.getAsLong() - startedMillis
-                < REOPEN_AFTER_MAX.multipliedBy(2).toMillis();
-        reopenAfter = failedQuickly
-                ? Collections.min(List.of(reopenAfter.multipliedBy(2), REOPEN_AFTER_MAX))
-                : REOPEN_AFTER_MIN;
+                < Backoff.REPLICA_RESTART.delayMax().multipliedBy(2).toMillis();
+        reopenAfter = Backoff.REPLICA_RESTART.after(failedQuickly ? reopenAfter : Duration.ZERO);
         replica = start();
     }
 

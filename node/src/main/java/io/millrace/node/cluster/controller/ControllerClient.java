@@ -18,6 +18,7 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.dispatch.ClientDispatchers;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.pacing.Backoff;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +42,6 @@ public final class ControllerClient {
     /** The topic name for changes that do not concern a single topic. */
     static final String NO_TOPIC = "";
 
-    private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
     private static final Duration APPLIED_CHECK_INTERVAL = Duration.ofMillis(5);
     /** The limit on checks of the local metadata. One or two are normally enough, but the metadata may be stalled. */
     private static final int APPLIED_CHECKS_MAX = 400;
@@ -64,7 +64,7 @@ public final class ControllerClient {
      * @param appliedIndex supplies the index of the last metadata entry that this broker has applied
      */
     public ControllerClient(ActorSystem<?> system, ActorRef<ControllerCommand> controller, LongSupplier appliedIndex) {
-        this(system, controller, appliedIndex, RETRY_INTERVAL);
+        this(system, controller, appliedIndex, Backoff.UNAVAILABLE.delay());
     }
 
     ControllerClient(

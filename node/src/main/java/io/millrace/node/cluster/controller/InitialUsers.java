@@ -8,6 +8,7 @@ import io.millrace.controller.metadata.SecurityChange;
 import io.millrace.controller.metadata.User;
 import io.millrace.node.config.SecuritySettings;
 import io.millrace.node.error.ApiException;
+import io.millrace.partition.pacing.Backoff;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -23,7 +24,6 @@ import org.slf4j.LoggerFactory;
 public final class InitialUsers {
     private static final Logger LOG = LoggerFactory.getLogger(InitialUsers.class);
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(5);
-    private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
     private final ActorSystem<?> system;
     private final ControllerClient controller;
@@ -69,7 +69,8 @@ public final class InitialUsers {
                     LOG.info(
                             "The initial users are not created yet: {}",
                             ApiException.unwrap(thrown).getMessage());
-                    system.scheduler().scheduleOnce(RETRY_DELAY, this::attempt, system.executionContext());
+                    system.scheduler()
+                            .scheduleOnce(Backoff.UNAVAILABLE.delay(), this::attempt, system.executionContext());
                     return null;
                 });
     }

@@ -9,9 +9,8 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.partition.pacing.Backoff;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.List;
 
 /**
  * An actor that registers this broker with the controller, and retries until the registration is accepted or refused.
@@ -21,8 +20,6 @@ import java.util.List;
  */
 public final class Registrar extends AbstractBehavior<Registrar.Command> {
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(5);
-    private static final Duration RETRY_MIN = Duration.ofMillis(100);
-    private static final Duration RETRY_MAX = Duration.ofSeconds(2);
     /**
      * How long to retry while the broker id is in use. After a crash and an immediate restart, the previous incarnation
      * may stay Up until its failure is detected.
@@ -68,7 +65,7 @@ public final class Registrar extends AbstractBehavior<Registrar.Command> {
     private final RequestFactory requestFactory;
     private final ActorRef<Outcome> listener;
     private final ActorRef<ControllerReply> replies;
-    private Duration retryDelay = RETRY_MIN;
+    private Duration retryDelay = Backoff.ADMISSION.delay();
     private Duration waitedForId = Duration.ZERO;
     private String lastProblem = "";
 
@@ -150,7 +147,7 @@ public final class Registrar extends AbstractBehavior<Registrar.Command> {
         }
         timers.cancel(AttemptTimedOut.INSTANCE);
         timers.startSingleTimer(Attempt.INSTANCE, retryDelay);
-        retryDelay = Collections.min(List.of(retryDelay.multipliedBy(2), RETRY_MAX));
+        retryDelay = Backoff.ADMISSION.after(retryDelay);
         return this;
     }
 }

@@ -21,6 +21,7 @@ import io.millrace.node.cluster.membership.MembershipRules.Incarnation;
 import io.millrace.node.cluster.membership.MembershipRules.LiveBroker;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.partition.net.RunningClock;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.transport.PeerConnections;
 import io.millrace.partition.raft.transport.PeerId;
 import io.millrace.partition.raft.transport.PeerMessaging;
@@ -53,7 +54,6 @@ public final class MembershipManager {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipManager.class);
     private static final String CONTROLLER = "controller";
     private static final Duration STEP_INTERVAL = Duration.ofMillis(100);
-    private static final long RETRY_MILLIS = 250;
     private static final long SYNC_CHECK_MILLIS = 1_000;
 
     /** A Raft group with fewer voters loses its majority when one of them restarts. */
@@ -167,7 +167,7 @@ public final class MembershipManager {
         akka.apply(plan);
         plan.proposal().ifPresent(change -> propose(change, seen, nowMillis));
         if (plan.join().isPresent() && nowMillis >= nextJoinMillis) {
-            nextJoinMillis = nowMillis + RETRY_MILLIS;
+            nextJoinMillis = nowMillis + Backoff.ELECTION.delayMillis();
             akka.join(plan.join().get().state().address());
         }
         if (plan.restart()) {
@@ -285,7 +285,7 @@ public final class MembershipManager {
         }
         if (isNew || nowMillis >= nextProposalMillis) {
             lastProposal = change;
-            nextProposalMillis = nowMillis + RETRY_MILLIS;
+            nextProposalMillis = nowMillis + Backoff.ELECTION.delayMillis();
             services.proposer.accept(
                     new MetadataReplica.Propose(0, change, context.getSystem().ignoreRef()));
         }

@@ -1,6 +1,7 @@
 package io.millrace.node.security.quota;
 
 import io.millrace.node.error.ApiError;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.protocol.security.Principal;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -20,8 +21,6 @@ public final class ConnectionQuota {
     static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** A gRPC connection can authenticate each call differently. */
     static final int PRINCIPALS_PER_CONNECTION_MAX = 1_024;
-
-    private static final long RETRY_MILLIS = 1_000;
 
     private final ToIntFunction<Principal> limits;
     private final QuotaScheduler scheduler;
@@ -101,7 +100,7 @@ public final class ConnectionQuota {
                 int limit = limits.applyAsInt(principal);
                 if (leases.getOrDefault(principal, Set.of()).size() >= limit) {
                     onRejected.run();
-                    throw new ApiError.QuotaExceeded("connections", limit, RETRY_MILLIS).asException();
+                    throw new ApiError.QuotaExceeded("connections", limit, Backoff.FAULT.delayMillis()).asException();
                 }
                 if (principals.size() >= PRINCIPALS_PER_CONNECTION_MAX) {
                     throw new ApiError.Overloaded(

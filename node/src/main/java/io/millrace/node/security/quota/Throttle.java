@@ -3,7 +3,10 @@ package io.millrace.node.security.quota;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.partition.dispatch.Tenant;
+import io.millrace.partition.pacing.Backoff;
+import io.millrace.partition.pacing.TokenBucket;
 import io.millrace.protocol.security.Principal;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,9 +29,6 @@ public final class Throttle {
     static final long CHECK_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private static final long TIMER_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(1);
-    private static final long RETRY_MILLIS_MIN = 100;
-    /** A rejected client notices a raised quota after at most this time. */
-    private static final long RETRY_MILLIS_MAX = 2_000;
     /** The number of admissions after which the queue yields its thread. */
     private static final int ADMISSIONS_PER_TASK = 32;
 
@@ -56,7 +56,7 @@ public final class Throttle {
     private final Principal principal;
     private final RateQuota quota;
     private final QuotaScheduler scheduler;
-    private final ByteBucket bucket;
+    private final TokenBucket bucket;
     private final Queue<Entry> queue = new ArrayDeque<>();
 
     private boolean unlimited;
@@ -75,7 +75,7 @@ public final class Throttle {
         this.principal = principal;
         this.quota = quota;
         this.scheduler = scheduler;
-        this.bucket = new ByteBucket(bytesPerSecond, scheduler::nanoTime);
+        this.bucket = new TokenBucket(bytesPerSecond, Duration.ofSeconds(1), scheduler::nanoTime);
         this.checkedNanos = scheduler.nanoTime();
     }
 
@@ -139,7 +139,8 @@ public final class Throttle {
 
     /** Returns the error for a request that cannot wait. */
     public synchronized ApiException exceeded() {
-        long retryMillis = Math.max(RETRY_MILLIS_MIN, Math.min(RETRY_MILLIS_MAX, expectedWaitMillis()));
+        // The upper bound lets a rejected client notice a raised quota.
+        long retryMillis = Backoff.ADMISSION.boundMillis(expectedWaitMillis());
         return new ApiError.QuotaExceeded(quota.name(), bucket.bytesPerSecond(), retryMillis).asException();
     }
 

@@ -1,6 +1,9 @@
 package io.millrace.partition.raft.runtime;
 
+import io.millrace.partition.pacing.TokenBucket;
+import java.time.Duration;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A broker-wide limit on the bytes per second that leaders send to catching-up members. It keeps reassignments from
@@ -15,12 +18,15 @@ public final class ReassignmentThrottle {
     public static final long UNLIMITED = 0;
 
     /** How much unused capacity may accumulate. This compensates for timers that fire a few milliseconds late. */
-    private static final long BURST_MILLIS_MAX = 100;
+    private static final Duration BURST = Duration.ofMillis(100);
 
     private final LongSupplier rate;
-    private double balanceBytes;
+
+    /** Null while the rate is unlimited. */
+    private @Nullable TokenBucket bucket;
+
     private long refundedBytes;
-    private long lastRefillMillis = Long.MIN_VALUE;
+    private long latestMillis = Long.MIN_VALUE;
 
     /**
      * Creates a throttle.
@@ -40,17 +46,16 @@ public final class ReassignmentThrottle {
     synchronized long reserve(long bytes, long nowMillis) {
         long bytesPerSecond = rate.getAsLong();
         if (bytesPerSecond == UNLIMITED) {
-            balanceBytes = 0;
-            lastRefillMillis = Math.max(lastRefillMillis, nowMillis);
+            bucket = null;
             return 0;
         }
-        if (lastRefillMillis != Long.MIN_VALUE) {
-            double refillBytes = Math.max(0, nowMillis - lastRefillMillis) * (bytesPerSecond / 1000.0);
-            balanceBytes = Math.min(balanceBytes + refillBytes, BURST_MILLIS_MAX * (bytesPerSecond / 1000.0));
+        latestMillis = Math.max(latestMillis, nowMillis);
+        if (bucket == null) {
+            bucket = new TokenBucket(bytesPerSecond, BURST, () -> latestMillis * 1_000_000).drained();
         }
-        lastRefillMillis = Math.max(lastRefillMillis, nowMillis);
-        long waitMillis = balanceBytes >= 0 ? 0 : (long) Math.ceil(-balanceBytes * 1000 / bytesPerSecond);
-        balanceBytes -= bytes;
+        bucket.setRate(bytesPerSecond);
+        long waitMillis = (long) Math.ceil(bucket.nanosUntilRepaid() / 1e6);
+        bucket.charge(bytes);
         return waitMillis;
     }
 
@@ -60,7 +65,11 @@ public final class ReassignmentThrottle {
 
     /** Refunds bytes that were reserved but not sent. A negative value charges for extra bytes. */
     synchronized void refund(long bytes) {
-        balanceBytes += bytes;
+        if (bucket != null && bytes < 0) {
+            bucket.charge(-bytes);
+        } else if (bucket != null) {
+            bucket.refund(bytes);
+        }
         refundedBytes += bytes;
     }
 

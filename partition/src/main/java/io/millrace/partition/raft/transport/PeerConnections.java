@@ -3,6 +3,7 @@ package io.millrace.partition.raft.transport;
 import io.millrace.partition.net.EventLoops;
 import io.millrace.partition.net.RateLimitedLog;
 import io.millrace.partition.net.ReceiveMemoryPool;
+import io.millrace.partition.pacing.Backoff;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.PartitionKey;
 import io.netty.bootstrap.ServerBootstrap;
@@ -50,7 +51,6 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     private static final int TICKS_PER_TIMEOUT = 20;
     private static final int TICKS_PER_PING = 2;
-    private static final long RETRY_MILLIS = 500;
 
     /** How long a silent connection stays open after the timeout. A new one avoids TCP's long retransmission delays. */
     private static final long RECONNECT_AFTER_MILLIS = 3_000;
@@ -167,7 +167,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
         ChannelFuture bound = new ServerBootstrap()
                 .group(inboundLoop)
                 .channel(NioServerSocketChannel.class)
-                .handler(new AcceptErrorHandler(RETRY_MILLIS))
+                .handler(new AcceptErrorHandler(Backoff.UNAVAILABLE.delayMillis()))
                 .childHandler(listener)
                 .bind(settings.listen())
                 .awaitUninterruptibly();
@@ -381,7 +381,7 @@ public final class PeerConnections implements PeerTransport, Closeable {
     private void resolveAndConnect(int brokerId, Peer peer, long now) {
         String clusterId = settings.clusterId().get();
         if (now >= peer.nextAttemptMillis && !peer.resolving && !clusterId.isEmpty()) {
-            peer.nextAttemptMillis = now + RETRY_MILLIS;
+            peer.nextAttemptMillis = now + Backoff.UNAVAILABLE.delayMillis();
             peer.resolving = true;
             resolver.execute(() -> {
                 var address = new InetSocketAddress(peer.address.getHostString(), peer.address.getPort());

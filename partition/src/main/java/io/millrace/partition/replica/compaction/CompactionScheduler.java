@@ -1,5 +1,6 @@
 package io.millrace.partition.replica.compaction;
 
+import io.millrace.partition.pacing.TokenBucket;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.routing.ReplicaId;
@@ -143,7 +144,11 @@ public final class CompactionScheduler {
     private final class Throttle implements LogCleaner.Control {
         private final CompletableFuture<?> result;
         /** The time before which the bytes so far exceed the rate. */
-        private long dueNanos = System.nanoTime();
+
+        /** A slow phase earns only a short burst. */
+        private final TokenBucket bucket = new TokenBucket(
+                        settings.bytesPerSecond(), Duration.ofNanos(PAUSE_NANOS_MAX), System::nanoTime)
+                .drained();
 
         Throttle(CompletableFuture<?> result) {
             this.result = result;
@@ -152,13 +157,9 @@ public final class CompactionScheduler {
         @Override
         public void onProgress(int count) throws IOException {
             bytes.add(count);
-            // A slow phase earns only a short burst.
-            long nowNanos = System.nanoTime();
-            dueNanos = nowNanos
-                    + Math.max(dueNanos - nowNanos, -PAUSE_NANOS_MAX)
-                    + count * 1_000_000_000L / settings.bytesPerSecond();
+            bucket.charge(count);
             while (!result.isCancelled()) {
-                long pauseNanos = dueNanos - System.nanoTime();
+                long pauseNanos = bucket.nanosUntilRepaid();
                 if (pauseNanos < PAUSE_NANOS_MIN) {
                     return;
                 }

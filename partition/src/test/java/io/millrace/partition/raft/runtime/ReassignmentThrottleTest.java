@@ -68,16 +68,17 @@ class ReassignmentThrottleTest {
             throttle.refund(MIB); // has no effect while the rate is unlimited
         }
         limit.set(10 * MIB);
-        assertThat(throttle.reserve(MIB, 100)).isZero();
-        assertThat(throttle.reserve(MIB, 100)).as("100 ms of burst capacity").isZero();
-        assertThat(throttle.reserve(MIB, 100)).isEqualTo(100);
+        assertThat(throttle.reserve(0, 100)).isZero();
+        assertThat(throttle.reserve(MIB, 1_000)).isZero();
+        assertThat(throttle.reserve(MIB, 1_000)).as("100 ms of burst capacity").isZero();
+        assertThat(throttle.reserve(MIB, 1_000)).isEqualTo(100);
         limit.set(20 * MIB);
-        assertThat(throttle.reserve(MIB, 100)).as("a debt of 2 MiB").isEqualTo(100);
+        assertThat(throttle.reserve(MIB, 1_000)).as("a debt of 2 MiB").isEqualTo(100);
         limit.set(ReassignmentThrottle.UNLIMITED);
-        assertThat(throttle.reserve(MIB, 100)).isZero();
+        assertThat(throttle.reserve(MIB, 1_000)).isZero();
         limit.set(MIB);
-        assertThat(throttle.reserve(MIB, 100)).as("the debt was cleared").isZero();
-        assertThat(throttle.reserve(MIB, 100)).isEqualTo(1_000);
+        assertThat(throttle.reserve(MIB, 1_000)).as("the debt was cleared").isZero();
+        assertThat(throttle.reserve(MIB, 1_000)).isEqualTo(1_000);
     }
 
     /**

@@ -1,4 +1,4 @@
-package io.millrace.node.security.quota;
+package io.millrace.partition.pacing;
 
 import io.github.bucket4j.Bandwidth;
 import io.github.bucket4j.Bucket;
@@ -8,15 +8,18 @@ import io.github.bucket4j.TokensInheritanceStrategy;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 
-/** A token bucket for bytes. It holds one second of traffic, starts full, and may go into debt. Not thread-safe. */
-final class ByteBucket {
+/** A token bucket for bytes. It starts full, and may go into debt. Not thread-safe. */
+public final class TokenBucket {
     /** Bucket4j refills at most one token per nanosecond, so a token stands for several bytes at higher rates. */
     private static final long TOKENS_PER_SECOND_MAX = 1_000_000_000;
 
     private final Bucket bucket;
+    private final Duration burst;
     private long bytesPerSecond;
 
-    ByteBucket(long bytesPerSecond, LongSupplier nanoTime) {
+    /** @param burst the bucket holds the traffic of this time */
+    public TokenBucket(long bytesPerSecond, Duration burst, LongSupplier nanoTime) {
+        this.burst = burst;
         this.bytesPerSecond = bytesPerSecond;
         this.bucket = Bucket.builder()
                 .addLimit(bandwidth())
@@ -34,12 +37,12 @@ final class ByteBucket {
                 .build();
     }
 
-    long bytesPerSecond() {
+    public long bytesPerSecond() {
         return bytesPerSecond;
     }
 
     /** Changes the rate. A debt remains, and is repaid at the new rate. */
-    void setRate(long newBytesPerSecond) {
+    public void setRate(long newBytesPerSecond) {
         if (newBytesPerSecond != bytesPerSecond) {
             bytesPerSecond = newBytesPerSecond;
             bucket.replaceConfiguration(
@@ -47,41 +50,59 @@ final class ByteBucket {
         }
     }
 
-    boolean hasTokens() {
+    public boolean hasTokens() {
         return bucket.getAvailableTokens() > 0;
     }
 
-    boolean isFull() {
-        return bucket.getAvailableTokens() >= tokens(bytesPerSecond);
+    public boolean isFull() {
+        return bucket.getAvailableTokens() >= capacity();
     }
 
     /** Returns the time until the bucket has tokens again, if it is first charged these bytes. */
-    long nanosUntilTokensAfter(long bytes) {
-        long missing = tokens(bytes) + 1 - bucket.getAvailableTokens();
-        return missing <= 0 ? 0 : (long) Math.ceil(missing * 1e9 / tokens(bytesPerSecond));
+    public long nanosUntilTokensAfter(long bytes) {
+        return nanosUntilBalance(tokens(bytes) + 1);
     }
 
-    void charge(long bytes) {
+    /** Returns the time until the debt is repaid, or 0 if there is none. */
+    public long nanosUntilRepaid() {
+        return nanosUntilBalance(0);
+    }
+
+    /** Discards the tokens, and returns this bucket. */
+    public TokenBucket drained() {
+        var unused = bucket.tryConsumeAsMuchAsPossible();
+        return this;
+    }
+
+    public void charge(long bytes) {
         if (bytes > 0) {
             var unused = bucket.consumeIgnoringRateLimits(tokens(bytes));
         }
     }
 
-    void refund(long bytes) {
+    public void refund(long bytes) {
         if (bytes > 0) {
             bucket.addTokens(tokens(bytes));
         }
     }
 
-    void clearDebt() {
+    public void clearDebt() {
         bucket.reset();
     }
 
+    private long nanosUntilBalance(long tokens) {
+        long missing = tokens - bucket.getAvailableTokens();
+        return missing <= 0 ? 0 : (long) Math.ceil(missing * 1e9 / tokens(bytesPerSecond));
+    }
+
+    private long capacity() {
+        return Math.max(1, tokens(bytesPerSecond) * burst.toMillis() / 1_000);
+    }
+
     private Bandwidth bandwidth() {
-        long tokens = tokens(bytesPerSecond);
         return Bandwidth.builder()
-                .capacity(tokens)
-                .refillGreedy(tokens, Duration.ofSeconds(1))
+                .capacity(capacity())
+                .refillGreedy(tokens(bytesPerSecond), Duration.ofSeconds(1))
                 .build();
     }
 
