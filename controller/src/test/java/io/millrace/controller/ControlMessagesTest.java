@@ -74,9 +74,8 @@ class ControlMessagesTest {
 
     private static Stream<ControllerCommand> otherCommands() {
         return Stream.of(
-                new ControllerCommand.CreateTopic(
-                        "orders", 12, 3, List.of(), Map.of("flush.policy", "os"), 30_000, REPLY_TO),
-                new ControllerCommand.CreateTopic(
+                TestCommands.createTopic("orders", 12, 3, List.of(), Map.of("flush.policy", "os"), 30_000, REPLY_TO),
+                TestCommands.createTopic(
                         "placed", 0, 0, List.of(List.of(1, 2), List.of(2, 3)), Map.of(), 30_000, REPLY_TO),
                 new ControllerCommand.AlterTopic(
                         "orders",
@@ -116,9 +115,8 @@ class ControlMessagesTest {
                 new ControllerCommand.UnregisterBroker(2, 5_000, REPLY_TO),
                 new ControllerCommand.UpgradeFeatures(2, 5_000, REPLY_TO),
                 new ControllerCommand.SetVoter(2, true, 5_000, REPLY_TO),
-                new ControllerCommand.AlterBrokerSettings(
-                        OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, REPLY_TO),
-                new ControllerCommand.AlterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, REPLY_TO),
+                TestCommands.alterBrokerSettings(OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, REPLY_TO),
+                TestCommands.alterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, REPLY_TO),
                 new ControllerCommand.CompleteReassignments(
                         List.of(new MetadataCommand.PartitionReassigned("orders", 7, 1, 9)), 5_000, REPLY_TO),
                 new ControllerCommand.FindRequest(REPLY_TO, REPLY_TO),

@@ -135,7 +135,7 @@ class ControllerDecisionsTest {
     private ControllerResult configure(
             ClusterMetadata metadata, OptionalInt broker, Map<String, String> settings, List<String> reset) {
         return decisions.decide(
-                new ControllerCommand.AlterBrokerSettings(broker, settings, reset, 1, REPLY_TO),
+                TestCommands.alterBrokerSettings(broker, settings, reset, 1, REPLY_TO),
                 metadata,
                 live(1),
                 () -> ReplicaWeights.UNIFORM);
@@ -143,7 +143,7 @@ class ControllerDecisionsTest {
 
     private ControllerResult createWith(Map<String, String> settings) {
         return decisions.decide(
-                new ControllerCommand.CreateTopic("orders", 1, 1, List.of(), settings, 1, REPLY_TO),
+                TestCommands.createTopic("orders", 1, 1, List.of(), settings, 1, REPLY_TO),
                 cluster(1),
                 live(1),
                 () -> ReplicaWeights.UNIFORM);
@@ -169,7 +169,7 @@ class ControllerDecisionsTest {
 
     private Set<Integer> brokersOf(int replicationFactor, int full) {
         var decided = (ControllerResult.Submit) decisions.decide(
-                new ControllerCommand.CreateTopic("t", 6, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
+                TestCommands.createTopic("t", 6, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
                 cluster(1, 2, 3),
                 live(1, 2, 3).withFullDisks(new TreeSet<>(Set.of(full))),
                 () -> ReplicaWeights.UNIFORM);
@@ -184,14 +184,14 @@ class ControllerDecisionsTest {
                 cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 50_000_000 : 0));
 
         var created = (ControllerResult.Submit) decisions.decide(
-                new ControllerCommand.CreateTopic("t", 2, 1, List.of(), Map.of(), 1, REPLY_TO),
+                TestCommands.createTopic("t", 2, 1, List.of(), Map.of(), 1, REPLY_TO),
                 cluster.metadata,
                 live(1, 2, 3),
                 firstIsBusy);
         assertThat(((MetadataCommand.CreateTopic) created.command()).assignment())
                 .containsExactly(List.of(2), List.of(3));
         var grown = (ControllerResult.Submit) decisions.decide(
-                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 5, List.of(), 1, REPLY_TO),
+                TestCommands.alterTopic("orders", Map.of(), List.of(), 5, List.of(), 1, REPLY_TO),
                 cluster.metadata,
                 live(1, 2, 3),
                 firstIsBusy);
@@ -223,13 +223,13 @@ class ControllerDecisionsTest {
                 .isEqualTo(new ControllerReply.InvalidPartitions(LIMIT + 1, LIMIT));
         assertThat(replyOf(alter(Map.of(), List.of(), -1))).isInstanceOf(ControllerReply.InvalidPartitions.class);
         assertThat(replyOf(decisions.decide(
-                        new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
+                        TestCommands.alterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
                         ordersOnTwo(),
                         LiveBrokers.NONE,
                         () -> ReplicaWeights.UNIFORM)))
                 .isEqualTo(new ControllerReply.InvalidReplicationFactor(1, 0));
         assertThat(replyOf(decisions.decide(
-                        new ControllerCommand.AlterTopic("none", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
+                        TestCommands.alterTopic("none", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
                         ordersOnTwo(),
                         live(1),
                         () -> ReplicaWeights.UNIFORM)))
@@ -253,7 +253,7 @@ class ControllerDecisionsTest {
 
     private ControllerResult alter(Map<String, String> settings, List<String> reset, int partitions) {
         return decisions.decide(
-                new ControllerCommand.AlterTopic("orders", settings, reset, partitions, List.of(), 1, REPLY_TO),
+                TestCommands.alterTopic("orders", settings, reset, partitions, List.of(), 1, REPLY_TO),
                 ordersOnTwo(),
                 live(1, 2),
                 () -> ReplicaWeights.UNIFORM);
@@ -498,8 +498,7 @@ class ControllerDecisionsTest {
     private ControllerResult create(
             ClusterMetadata metadata, LiveBrokers live, String name, int partitions, int replicationFactor) {
         return decisions.decide(
-                new ControllerCommand.CreateTopic(
-                        name, partitions, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
+                TestCommands.createTopic(name, partitions, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
                 metadata,
                 live,
                 () -> ReplicaWeights.UNIFORM);

@@ -105,8 +105,8 @@ class ControllerSingletonTest {
                 replies.getRef()));
         assertThat(replies.receiveMessage(TIMEOUT)).isInstanceOf(ControllerReply.BrokerRegistered.class);
 
-        controller.tell(new ControllerCommand.CreateTopic(
-                "orders", 3, 1, List.of(), Map.of(), TIMEOUT.toMillis(), replies.getRef()));
+        controller.tell(
+                TestCommands.createTopic("orders", 3, 1, List.of(), Map.of(), TIMEOUT.toMillis(), replies.getRef()));
         assertThat(replies.receiveMessage(TIMEOUT)).isInstanceOf(ControllerReply.TopicCreated.class);
 
         parent.tell("stop");

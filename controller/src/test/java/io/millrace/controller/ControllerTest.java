@@ -360,8 +360,7 @@ class ControllerTest {
     }
 
     private void growOrders() {
-        controller.tell(new ControllerCommand.AlterTopic(
-                "orders", Map.of(), List.of(), 3, List.of(), 10_000, replies.getRef()));
+        controller.tell(TestCommands.alterTopic("orders", Map.of(), List.of(), 3, List.of(), 10_000, replies.getRef()));
     }
 
     @Test
@@ -764,8 +763,7 @@ class ControllerTest {
     }
 
     private void create(String topic, long timeoutMillis) {
-        controller.tell(
-                new ControllerCommand.CreateTopic(topic, 2, 1, List.of(), Map.of(), timeoutMillis, replies.getRef()));
+        controller.tell(TestCommands.createTopic(topic, 2, 1, List.of(), Map.of(), timeoutMillis, replies.getRef()));
     }
 
     private void register(int broker) {

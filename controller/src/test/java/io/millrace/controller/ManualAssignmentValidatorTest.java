@@ -34,13 +34,12 @@ class ManualAssignmentValidatorTest {
     private LiveBrokers live = live(1, 2, 3, 4);
 
     private ControllerResult create(int partitions, int replicationFactor, List<List<Integer>> assignment) {
-        return decide(new ControllerCommand.CreateTopic(
-                "orders", partitions, replicationFactor, assignment, Map.of(), 1, REPLY_TO));
+        return decide(
+                TestCommands.createTopic("orders", partitions, replicationFactor, assignment, Map.of(), 1, REPLY_TO));
     }
 
     private ControllerResult grow(int partitions, List<List<Integer>> assignment) {
-        return decide(
-                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), partitions, assignment, 1, REPLY_TO));
+        return decide(TestCommands.alterTopic("orders", Map.of(), List.of(), partitions, assignment, 1, REPLY_TO));
     }
 
     private ControllerResult decide(ControllerCommand.Request request) {

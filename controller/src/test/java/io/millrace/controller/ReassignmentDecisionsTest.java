@@ -266,7 +266,7 @@ class ReassignmentDecisionsTest {
     void partitionAddedDuringAChangeGetsTheTargetReplicationFactor() {
         ClusterMetadata reassigning = apply(metadata, ((Submit) resize(metadata, ALL, "orders", 2)).command());
         Submit growth = (Submit) decisions.decide(
-                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
+                TestCommands.alterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
                 reassigning,
                 ALL,
                 () -> ReplicaWeights.UNIFORM);

@@ -82,7 +82,7 @@ final class SimulatedOperator {
     }
 
     static ControllerCommand.Request create(String name, int partitions, int replicationFactor) {
-        return new ControllerCommand.CreateTopic(
+        return TestCommands.createTopic(
                 name, partitions, replicationFactor, List.of(), Map.of(), TIMEOUT_MILLIS, NoReplies.REF);
     }
 

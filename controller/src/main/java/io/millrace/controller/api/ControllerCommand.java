@@ -66,26 +66,6 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             assignment = assignment.stream().map(List::copyOf).toList();
             settings = Collections.unmodifiableMap(new TreeMap<>(settings));
         }
-
-        public CreateTopic(
-                String name,
-                int partitions,
-                int replicationFactor,
-                List<List<Integer>> assignment,
-                Map<String, String> settings,
-                long timeoutMillis,
-                ActorRef<ControllerReply> replyTo) {
-            this(
-                    name,
-                    partitions,
-                    replicationFactor,
-                    assignment,
-                    settings,
-                    PartitionAllowance.UNLIMITED,
-                    false,
-                    timeoutMillis,
-                    replyTo);
-        }
     }
 
     /**
@@ -117,27 +97,6 @@ public sealed interface ControllerCommand extends JacksonSerializable {
             settings = Collections.unmodifiableMap(new TreeMap<>(settings));
             reset = List.copyOf(reset);
             assignment = assignment.stream().map(List::copyOf).toList();
-        }
-
-        public AlterTopic(
-                String name,
-                Map<String, String> settings,
-                List<String> reset,
-                int partitions,
-                List<List<Integer>> assignment,
-                long timeoutMillis,
-                ActorRef<ControllerReply> replyTo) {
-            this(
-                    name,
-                    settings,
-                    reset,
-                    ListEdits.NONE,
-                    partitions,
-                    assignment,
-                    PartitionAllowance.UNLIMITED,
-                    false,
-                    timeoutMillis,
-                    replyTo);
         }
     }
 
@@ -318,15 +277,6 @@ public sealed interface ControllerCommand extends JacksonSerializable {
         public AlterBrokerSettings {
             settings = Collections.unmodifiableMap(new TreeMap<>(settings));
             reset = List.copyOf(reset);
-        }
-
-        public AlterBrokerSettings(
-                OptionalInt brokerId,
-                Map<String, String> settings,
-                List<String> reset,
-                long timeoutMillis,
-                ActorRef<ControllerReply> replyTo) {
-            this(brokerId, settings, reset, false, timeoutMillis, replyTo);
         }
     }
 

@@ -12,6 +12,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 import java.util.stream.Collectors;
 
@@ -117,20 +118,12 @@ public record ClusterMetadata(
     /** Returns the first metadata of the cluster that replaces this one in a disaster recovery. */
     public ClusterMetadata recovered(
             String newId, int voter, NavigableMap<String, TopicMetadata> newTopics, long index) {
-        return new ClusterMetadata(
-                Optional.of(newId),
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                newTopics,
-                brokerSettings,
-                rebalancing,
-                MetadataQuorum.of(Set.of(voter)),
-                security,
-                featureLevel,
-                members,
-                index);
+        return with(next -> {
+            next.clusterId = Optional.of(newId);
+            next.topics = newTopics;
+            next.quorum = MetadataQuorum.of(Set.of(voter));
+            next.appliedIndex = index;
+        });
     }
 
     public Optional<BrokerRegistration> broker(int brokerId) {
@@ -258,20 +251,10 @@ public record ClusterMetadata(
             throw new IllegalStateException(
                     "broken invariant: entry " + index + " cannot be applied after entry " + appliedIndex);
         }
-        return new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                topics,
-                brokerSettings,
-                rebalancing,
-                quorum,
-                security,
-                featureLevel,
-                decisions,
-                index);
+        return with(next -> {
+            next.members = decisions;
+            next.appliedIndex = index;
+        });
     }
 
     // In the methods below, appliedIndex is the index of the entry being applied.
@@ -282,22 +265,12 @@ public record ClusterMetadata(
             return reject(new MetadataResult.Invalid("the cluster id must not be blank"));
         }
         long epoch = controllerEpoch + 1;
-        return new Applied(
-                new ClusterMetadata(
-                        Optional.of(id),
-                        epoch,
-                        OptionalInt.of(command.brokerId()),
-                        brokers,
-                        draining,
-                        topics,
-                        brokerSettings,
-                        rebalancing,
-                        quorum,
-                        security,
-                        featureLevel,
-                        members,
-                        appliedIndex),
-                new MetadataResult.Claimed(epoch, id));
+        ClusterMetadata after = with(next -> {
+            next.clusterId = Optional.of(id);
+            next.controllerEpoch = epoch;
+            next.controllerId = OptionalInt.of(command.brokerId());
+        });
+        return new Applied(after, new MetadataResult.Claimed(epoch, id));
     }
 
     private Applied register(MetadataCommand.RegisterBroker command) {
@@ -345,7 +318,7 @@ public record ClusterMetadata(
                 new TreeMap<>(),
                 new TreeMap<>(),
                 command.owner());
-        return new Applied(with(topic), new MetadataResult.TopicCreated(topic));
+        return new Applied(withTopic(topic), new MetadataResult.TopicCreated(topic));
     }
 
     private Applied alterTopic(MetadataCommand.AlterTopic command) {
@@ -361,7 +334,7 @@ public record ClusterMetadata(
                                 topic.partitionCount(), command.added(), topic.targetReplicationFactor()));
         return problem.isPresent()
                 ? reject(new MetadataResult.Invalid(problem.get()))
-                : new Applied(with(altered), new MetadataResult.TopicAltered(altered));
+                : new Applied(withTopic(altered), new MetadataResult.TopicAltered(altered));
     }
 
     private Applied deleteTopic(MetadataCommand.DeleteTopic command) {
@@ -475,20 +448,7 @@ public record ClusterMetadata(
     }
 
     private Applied setRebalancing(MetadataCommand.SetRebalancing command) {
-        ClusterMetadata after = new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                topics,
-                brokerSettings,
-                command.rebalancing(),
-                quorum,
-                security,
-                featureLevel,
-                members,
-                appliedIndex);
+        ClusterMetadata after = with(next -> next.rebalancing = command.rebalancing());
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
     }
 
@@ -501,20 +461,7 @@ public record ClusterMetadata(
             return reject(new MetadataResult.Invalid(
                     "cannot change the feature level from " + featureLevel + " to " + level + ": " + problem.get()));
         }
-        ClusterMetadata after = new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                topics,
-                brokerSettings,
-                rebalancing,
-                quorum,
-                security,
-                level,
-                members,
-                appliedIndex);
+        ClusterMetadata after = with(next -> next.featureLevel = level);
         return new Applied(after, new MetadataResult.Changed(brokers.size()));
     }
 
@@ -586,97 +533,35 @@ public record ClusterMetadata(
         return Optional.empty();
     }
 
-    private ClusterMetadata with(TopicMetadata topic) {
+    private ClusterMetadata withTopic(TopicMetadata topic) {
         NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
         after.put(topic.name(), topic);
         return withTopics(after);
     }
 
     private ClusterMetadata withTopics(NavigableMap<String, TopicMetadata> after) {
-        return new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                after,
-                brokerSettings,
-                rebalancing,
-                quorum,
-                security,
-                featureLevel,
-                members,
-                appliedIndex);
+        return with(next -> next.topics = after);
     }
 
     private ClusterMetadata withBrokers(
             NavigableMap<Integer, BrokerRegistration> registered, NavigableSet<Integer> drained) {
-        return new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                registered,
-                drained,
-                topics,
-                brokerSettings,
-                rebalancing,
-                quorum,
-                security,
-                featureLevel,
-                members,
-                appliedIndex);
+        return with(next -> {
+            next.brokers = registered;
+            next.draining = drained;
+        });
     }
 
     private ClusterMetadata withSettings(DynamicSettings after) {
-        return new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                topics,
-                after,
-                rebalancing,
-                quorum,
-                security,
-                featureLevel,
-                members,
-                appliedIndex);
+        return with(next -> next.brokerSettings = after);
     }
 
     private ClusterMetadata withQuorum(MetadataQuorum after) {
-        return new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                topics,
-                brokerSettings,
-                rebalancing,
-                after,
-                security,
-                featureLevel,
-                members,
-                appliedIndex);
+        return with(next -> next.quorum = after);
     }
 
     /** Returns this metadata with other users, ACL rules and quotas. */
     public ClusterMetadata withSecurity(SecurityMetadata after) {
-        return new ClusterMetadata(
-                clusterId,
-                controllerEpoch,
-                controllerId,
-                brokers,
-                draining,
-                topics,
-                brokerSettings,
-                rebalancing,
-                quorum,
-                after,
-                featureLevel,
-                members,
-                appliedIndex);
+        return with(next -> next.security = after);
     }
 
     private Applied reject(MetadataResult rejection) {
@@ -690,5 +575,45 @@ public record ClusterMetadata(
     public LongPredicate deletedTopicIds() {
         Set<Long> existing = topics.values().stream().map(TopicMetadata::id).collect(Collectors.toSet());
         return id -> id <= appliedIndex && !existing.contains(id);
+    }
+
+    private ClusterMetadata with(Consumer<Draft> change) {
+        Draft next = new Draft();
+        change.accept(next);
+        return next.build();
+    }
+
+    /** A mutable copy of this metadata, so that a change names only the components that differ. */
+    private final class Draft {
+        Optional<String> clusterId = clusterId();
+        long controllerEpoch = controllerEpoch();
+        OptionalInt controllerId = controllerId();
+        NavigableMap<Integer, BrokerRegistration> brokers = brokers();
+        NavigableSet<Integer> draining = draining();
+        NavigableMap<String, TopicMetadata> topics = topics();
+        DynamicSettings brokerSettings = brokerSettings();
+        boolean rebalancing = rebalancing();
+        MetadataQuorum quorum = quorum();
+        SecurityMetadata security = security();
+        int featureLevel = featureLevel();
+        MemberDecisions members = members();
+        long appliedIndex = appliedIndex();
+
+        ClusterMetadata build() {
+            return new ClusterMetadata(
+                    clusterId,
+                    controllerEpoch,
+                    controllerId,
+                    brokers,
+                    draining,
+                    topics,
+                    brokerSettings,
+                    rebalancing,
+                    quorum,
+                    security,
+                    featureLevel,
+                    members,
+                    appliedIndex);
+        }
     }
 }
