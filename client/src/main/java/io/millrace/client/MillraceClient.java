@@ -322,7 +322,7 @@ public final class MillraceClient implements AutoCloseable {
      * @return a queue admin client, which need not be closed
      */
     public QueueAdmin queueAdmin() {
-        return new DefaultQueueAdmin(settings, caller);
+        return new DefaultQueueAdmin(caller);
     }
 
     /** Returns the number of producers that are not closed. */
@@ -385,7 +385,7 @@ public final class MillraceClient implements AutoCloseable {
      * @return a security admin client, which need not be closed
      */
     public SecurityAdmin security() {
-        return new DefaultSecurityAdmin(settings, caller);
+        return new DefaultSecurityAdmin(caller);
     }
 
     /**
@@ -403,7 +403,7 @@ public final class MillraceClient implements AutoCloseable {
      * @return a route admin client, which need not be closed
      */
     public RouteAdmin routes() {
-        return new DefaultRouteAdmin(settings, caller);
+        return new DefaultRouteAdmin(caller);
     }
 
     /**

@@ -27,7 +27,6 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.queue.OffsetResetCaller;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.protocol.Bytes;
@@ -115,8 +114,7 @@ public final class DefaultAdmin implements Admin {
                 .putAllSettings(newTopic.configs())
                 .setLeaderWaitMillis(millis(leaderWait))
                 .build();
-        Topic topic = Futures.await(sendChange(AdminServiceGrpc.getCreateTopicMethod(), request))
-                .getTopic();
+        Topic topic = change(AdminServiceGrpc.getCreateTopicMethod(), request).getTopic();
         caller.metadata().merge(topic);
         return AdminResponses.topic(topic, List.of());
     }
@@ -136,8 +134,7 @@ public final class DefaultAdmin implements Admin {
                 .addAllAssignment(assignment(change.assignment()))
                 .setLeaderWaitMillis(millis(leaderWait))
                 .build();
-        Topic topic = Futures.await(sendChange(AdminServiceGrpc.getAlterTopicMethod(), request))
-                .getTopic();
+        Topic topic = change(AdminServiceGrpc.getAlterTopicMethod(), request).getTopic();
         caller.metadata().merge(topic);
         return AdminResponses.topic(topic, List.of());
     }
@@ -146,7 +143,7 @@ public final class DefaultAdmin implements Admin {
     public void deleteTopic(String name) {
         DeleteTopicRequest request =
                 DeleteTopicRequest.newBuilder().setName(name).build();
-        Futures.await(sendChange(AdminServiceGrpc.getDeleteTopicMethod(), request));
+        change(AdminServiceGrpc.getDeleteTopicMethod(), request);
         caller.metadata().forget(name);
     }
 
@@ -157,7 +154,7 @@ public final class DefaultAdmin implements Admin {
                 .setPartition(partition)
                 .setBeforeOffset(beforeOffset)
                 .build();
-        return Futures.await(sendChange(AdminServiceGrpc.getDeleteRecordsMethod(), request, true))
+        return idempotentChange(AdminServiceGrpc.getDeleteRecordsMethod(), request)
                 .getLogStartOffset();
     }
 
@@ -187,7 +184,7 @@ public final class DefaultAdmin implements Admin {
                 .setPartition(partition)
                 .setBrokerId(broker)
                 .build();
-        Futures.await(sendChange(AdminServiceGrpc.getTransferLeaderMethod(), request));
+        change(AdminServiceGrpc.getTransferLeaderMethod(), request);
         caller.metadata().forget(topic);
     }
 
@@ -195,8 +192,7 @@ public final class DefaultAdmin implements Admin {
     public LeaderRebalancePlan rebalanceLeaders(boolean dryRun) {
         RebalanceLeadersRequest request =
                 RebalanceLeadersRequest.newBuilder().setDryRun(dryRun).build();
-        return AdminResponses.leaderPlan(
-                Futures.await(sendChange(AdminServiceGrpc.getRebalanceLeadersMethod(), request)));
+        return AdminResponses.leaderPlan(change(AdminServiceGrpc.getRebalanceLeadersMethod(), request));
     }
 
     @Override
@@ -211,8 +207,7 @@ public final class DefaultAdmin implements Admin {
     }
 
     private ReplicaRebalancePlan rebalanceReplicas(RebalanceReplicasRequest request) {
-        return AdminResponses.replicaPlan(
-                Futures.await(sendChange(AdminServiceGrpc.getRebalanceReplicasMethod(), request)));
+        return AdminResponses.replicaPlan(change(AdminServiceGrpc.getRebalanceReplicasMethod(), request));
     }
 
     @Override
@@ -254,35 +249,33 @@ public final class DefaultAdmin implements Admin {
                 .setBrokerId(broker)
                 .setDryRun(dryRun)
                 .build();
-        return AdminResponses.reassignmentPlan(
-                Futures.await(sendChange(AdminServiceGrpc.getDrainBrokerMethod(), request, true)));
+        return AdminResponses.reassignmentPlan(idempotentChange(AdminServiceGrpc.getDrainBrokerMethod(), request));
     }
 
     @Override
     public void undrainBroker(int broker) {
         UndrainBrokerRequest request =
                 UndrainBrokerRequest.newBuilder().setBrokerId(broker).build();
-        Futures.await(sendChange(AdminServiceGrpc.getUndrainBrokerMethod(), request, true));
+        idempotentChange(AdminServiceGrpc.getUndrainBrokerMethod(), request);
     }
 
     @Override
     public void unregisterBroker(int broker) {
         UnregisterBrokerRequest request =
                 UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
-        Futures.await(sendChange(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
+        change(AdminServiceGrpc.getUnregisterBrokerMethod(), request);
     }
 
     @Override
     public StalledWriteListing listStalledWrites(String topic) {
         var request = ListStalledWritesRequest.newBuilder().setTopic(topic).build();
-        return AdminResponses.stalledWrites(
-                Futures.await(sendChange(AdminServiceGrpc.getListStalledWritesMethod(), request, true)));
+        return AdminResponses.stalledWrites(idempotentChange(AdminServiceGrpc.getListStalledWritesMethod(), request));
     }
 
     @Override
     public void skipStalledWrite(String id) {
         var request = SkipStalledWriteRequest.newBuilder().setId(id).build();
-        Futures.await(sendChange(AdminServiceGrpc.getSkipStalledWriteMethod(), request));
+        change(AdminServiceGrpc.getSkipStalledWriteMethod(), request);
     }
 
     @Override
@@ -301,7 +294,7 @@ public final class DefaultAdmin implements Admin {
     public boolean upgradeFeatures(int level) {
         UpgradeFeaturesRequest request =
                 UpgradeFeaturesRequest.newBuilder().setFeatureLevel(level).build();
-        return Futures.await(sendChange(AdminServiceGrpc.getUpgradeFeaturesMethod(), request, true))
+        return idempotentChange(AdminServiceGrpc.getUpgradeFeaturesMethod(), request)
                 .getChanged();
     }
 
@@ -324,7 +317,7 @@ public final class DefaultAdmin implements Admin {
     private List<Integer> changeVoter(MethodDescriptor<ChangeVoterRequest, ChangeVoterResponse> method, int brokerId) {
         ChangeVoterRequest request =
                 ChangeVoterRequest.newBuilder().setBrokerId(brokerId).build();
-        return List.copyOf(Futures.await(sendChange(method, request, true)).getTargetVotersList());
+        return List.copyOf(idempotentChange(method, request).getTargetVotersList());
     }
 
     @Override
@@ -332,7 +325,7 @@ public final class DefaultAdmin implements Admin {
         AlterBrokerConfigRequest.Builder request =
                 AlterBrokerConfigRequest.newBuilder().putAllSettings(settings).addAllResetSettings(reset);
         broker.ifPresent(request::setBrokerId);
-        return Futures.await(sendChange(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build()))
+        return change(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build())
                 .getChanged();
     }
 
@@ -364,8 +357,7 @@ public final class DefaultAdmin implements Admin {
                 .setTopic(partition.topic())
                 .setPartition(partition.partition())
                 .addAllBrokers(brokers)));
-        return AdminResponses.reassignmentPlan(
-                Futures.await(sendChange(AdminServiceGrpc.getReassignPartitionsMethod(), request.build())));
+        return AdminResponses.reassignmentPlan(change(AdminServiceGrpc.getReassignPartitionsMethod(), request.build()));
     }
 
     @Override
@@ -375,8 +367,7 @@ public final class DefaultAdmin implements Admin {
                 .setDryRun(dryRun)
                 .setReplace(replace)
                 .build();
-        return AdminResponses.reassignmentPlan(
-                Futures.await(sendChange(AdminServiceGrpc.getReassignPartitionsMethod(), request)));
+        return AdminResponses.reassignmentPlan(change(AdminServiceGrpc.getReassignPartitionsMethod(), request));
     }
 
     @Override
@@ -414,7 +405,7 @@ public final class DefaultAdmin implements Admin {
     public void deleteGroup(String group) {
         DeleteGroupRequest request =
                 DeleteGroupRequest.newBuilder().setGroup(group).build();
-        Futures.await(sendChange(GroupServiceGrpc.getDeleteGroupMethod(), request));
+        change(GroupServiceGrpc.getDeleteGroupMethod(), request);
     }
 
     @Override
@@ -461,7 +452,7 @@ public final class DefaultAdmin implements Admin {
         ForceAbortTransactionRequest request = ForceAbortTransactionRequest.newBuilder()
                 .setTransactionalId(transactionalId)
                 .build();
-        Futures.await(sendChange(TransactionServiceGrpc.getForceAbortTransactionMethod(), request));
+        change(TransactionServiceGrpc.getForceAbortTransactionMethod(), request);
     }
 
     @Override
@@ -477,8 +468,7 @@ public final class DefaultAdmin implements Admin {
     }
 
     private OffsetResetCaller resets() {
-        return new OffsetResetCaller(
-                request -> Futures.await(sendChange(GroupServiceGrpc.getResetOffsetsMethod(), request)));
+        return new OffsetResetCaller(request -> change(GroupServiceGrpc.getResetOffsetsMethod(), request));
     }
 
     /** Half of the timeout, so that the response arrives in time even if leaders are still missing. */
@@ -497,24 +487,12 @@ public final class DefaultAdmin implements Admin {
                 .toList();
     }
 
-    private <ReqT, RespT> CompletableFuture<RespT> sendChange(MethodDescriptor<ReqT, RespT> method, ReqT request) {
-        return sendChange(method, request, false);
+    private <ReqT, RespT> RespT change(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.change(method, request, false));
     }
 
-    /**
-     * Sends a change. One attempt may use the whole timeout, because the controller waits for leaders.
-     *
-     * @param idempotent whether the request is idempotent, and may be retried after an unknown outcome
-     */
-    private <ReqT, RespT> CompletableFuture<RespT> sendChange(
-            MethodDescriptor<ReqT, RespT> method, ReqT request, boolean idempotent) {
-        return caller.call(new RetryingCaller.Request<>(
-                        method,
-                        request,
-                        RetryingCaller.Route.AnyBroker.ANY,
-                        idempotent,
-                        settings.timeout(),
-                        settings.timeout()))
-                .thenApply(Reply::message);
+    /** Makes a change that is retried after an unknown outcome. */
+    private <ReqT, RespT> RespT idempotentChange(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return Futures.await(caller.change(method, request, true));
     }
 }

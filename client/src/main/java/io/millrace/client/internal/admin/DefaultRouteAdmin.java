@@ -3,7 +3,6 @@ package io.millrace.client.internal.admin;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.RouteAdmin;
 import io.millrace.client.admin.RouteDescription;
-import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.protocol.v1.CreateRouteRequest;
@@ -15,11 +14,9 @@ import java.util.List;
 
 /** The implementation of {@link RouteAdmin}. Idempotent requests are retried like reads. Thread-safe. */
 public final class DefaultRouteAdmin implements RouteAdmin {
-    private final ClientSettings settings;
     private final RetryingCaller caller;
 
-    public DefaultRouteAdmin(ClientSettings settings, RetryingCaller caller) {
-        this.settings = settings;
+    public DefaultRouteAdmin(RetryingCaller caller) {
         this.caller = caller;
     }
 
@@ -69,13 +66,7 @@ public final class DefaultRouteAdmin implements RouteAdmin {
     /** Not repeated after an unknown outcome, because it could delete a new route with the same name. */
     @Override
     public void delete(String name) {
-        Futures.await(caller.call(new RetryingCaller.Request<>(
-                RouteServiceGrpc.getDeleteRouteMethod(),
-                named(name),
-                RetryingCaller.Route.AnyBroker.ANY,
-                false,
-                settings.timeout(),
-                settings.timeout())));
+        Futures.await(caller.change(RouteServiceGrpc.getDeleteRouteMethod(), named(name), false));
     }
 
     private <ReqT> RouteDescription call(MethodDescriptor<ReqT, Route> method, ReqT request) {

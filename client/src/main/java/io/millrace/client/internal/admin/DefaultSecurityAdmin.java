@@ -3,7 +3,6 @@ package io.millrace.client.internal.admin;
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.SecurityAdmin;
 import io.millrace.client.admin.UserListing;
-import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.protocol.security.Acl;
@@ -45,11 +44,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The implementation of {@link SecurityAdmin}. It builds the requests and waits for the responses. Thread-safe. */
 public final class DefaultSecurityAdmin implements SecurityAdmin {
-    private final ClientSettings settings;
     private final RetryingCaller caller;
 
-    public DefaultSecurityAdmin(ClientSettings settings, RetryingCaller caller) {
-        this.settings = settings;
+    public DefaultSecurityAdmin(RetryingCaller caller) {
         this.caller = caller;
     }
 
@@ -203,13 +200,6 @@ public final class DefaultSecurityAdmin implements SecurityAdmin {
 
     /** A change is not repeated after an unknown outcome, because it could undo another administrator's later one. */
     private <ReqT, RespT> RespT change(MethodDescriptor<ReqT, RespT> method, ReqT request) {
-        return Futures.await(caller.call(new RetryingCaller.Request<>(
-                        method,
-                        request,
-                        RetryingCaller.Route.AnyBroker.ANY,
-                        false,
-                        settings.timeout(),
-                        settings.timeout())))
-                .message();
+        return Futures.await(caller.change(method, request, false));
     }
 }

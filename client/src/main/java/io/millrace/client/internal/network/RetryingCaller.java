@@ -178,6 +178,18 @@ public final class RetryingCaller implements AutoCloseable {
                 .thenApply(Reply::message);
     }
 
+    /**
+     * Sends a change to any broker. One attempt may use the whole timeout, because the controller waits for leaders.
+     *
+     * @param idempotent whether the request may be retried after an unknown outcome
+     */
+    public <ReqT, RespT> CompletableFuture<RespT> change(
+            MethodDescriptor<ReqT, RespT> method, ReqT message, boolean idempotent) {
+        Duration timeout = settings.timeout();
+        return call(new Request<>(method, message, Route.AnyBroker.ANY, idempotent, timeout, timeout))
+                .thenApply(Reply::message);
+    }
+
     /** Sends a request to one broker, without retries. */
     public <ReqT, RespT> CompletableFuture<RespT> callOnce(
             HostPort address, MethodDescriptor<ReqT, RespT> method, ReqT message, Duration timeout) {

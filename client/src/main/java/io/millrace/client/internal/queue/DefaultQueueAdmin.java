@@ -2,7 +2,6 @@ package io.millrace.client.internal.queue;
 
 import io.grpc.MethodDescriptor;
 import io.millrace.client.admin.OffsetReset;
-import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.queue.DeadLetter;
@@ -21,7 +20,6 @@ import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -31,11 +29,9 @@ import java.util.Map;
 public final class DefaultQueueAdmin implements QueueAdmin {
     private static final int PAGE_SIZE_MAX = 1000;
 
-    private final ClientSettings settings;
     private final RetryingCaller caller;
 
-    public DefaultQueueAdmin(ClientSettings settings, RetryingCaller caller) {
-        this.settings = settings;
+    public DefaultQueueAdmin(RetryingCaller caller) {
         this.caller = caller;
     }
 
@@ -139,9 +135,6 @@ public final class DefaultQueueAdmin implements QueueAdmin {
 
     /** A change is not repeated after an unknown outcome. A second purge, for example, could discard more. */
     private <ReqT, RespT> RespT change(MethodDescriptor<ReqT, RespT> method, ReqT request) {
-        Duration timeout = settings.timeout();
-        return Futures.await(caller.call(new RetryingCaller.Request<>(
-                        method, request, RetryingCaller.Route.AnyBroker.ANY, false, timeout, timeout)))
-                .message();
+        return Futures.await(caller.change(method, request, false));
     }
 }
