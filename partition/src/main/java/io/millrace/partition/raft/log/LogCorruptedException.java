@@ -13,7 +13,6 @@ public final class LogCorruptedException extends IOException {
 
     private final String file;
     private final long position;
-    private final long index;
 
     LogCorruptedException(Storage storage, String file, long position, long index, String detail) {
         super("The log in " + storage + " is damaged: " + file + " at byte " + position
@@ -21,7 +20,6 @@ public final class LogCorruptedException extends IOException {
                 + detail + ". This data had been flushed, so a crash cannot be the cause; check the disk.");
         this.file = file;
         this.position = position;
-        this.index = index;
     }
 
     /** Reports corruption of a file that has no entries. */
@@ -36,10 +34,5 @@ public final class LogCorruptedException extends IOException {
     /** Returns the byte position in the file. */
     public long position() {
         return position;
-    }
-
-    /** Returns the index of the entry expected at that position, or -1 for the compacted log. */
-    public long index() {
-        return index;
     }
 }

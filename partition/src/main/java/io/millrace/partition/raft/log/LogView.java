@@ -26,10 +26,6 @@ record LogView(List<Segment> segments, LogPosition last, long nextOffset, long t
         return segments.get(0).header().baseOffset();
     }
 
-    Segment active() {
-        return segments.get(segments.size() - 1);
-    }
-
     /** Returns the list position of the segment that contains, or would contain, the entry. */
     int segmentOf(long index) {
         int low = 0;
