@@ -35,6 +35,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The handler of Metadata and DescribeCluster. */
@@ -213,11 +214,7 @@ final class MetadataHandler {
         MetadataApi.Cluster cluster = metadata.cluster(request.context());
         Set<Integer> alive = new HashSet<>(cluster.alive());
         // A leader can be serving before the failure detector reports its broker as alive.
-        topics.stream()
-                .map(Described::topic)
-                .filter(Objects::nonNull)
-                .flatMap(topic -> topic.partitions().stream())
-                .forEach(partition -> partition.leader().ifPresent(leader -> alive.add(leader.broker())));
+        partitionsOf(topics).forEach(partition -> partition.leader().ifPresent(leader -> alive.add(leader.broker())));
         MetadataResponseData response =
                 new MetadataResponseData().setClusterId(cluster.id()).setControllerId(cluster.controllerId());
         boolean inMinority = metadata.isInMinority();
@@ -273,12 +270,15 @@ final class MetadataHandler {
         });
     }
 
-    private static boolean hasOnlyLeaderlessPartitions(List<Described> topics) {
-        List<MetadataApi.PartitionInfo> partitions = topics.stream()
+    private static Stream<MetadataApi.PartitionInfo> partitionsOf(List<Described> topics) {
+        return topics.stream()
                 .map(Described::topic)
                 .filter(Objects::nonNull)
-                .flatMap(topic -> topic.partitions().stream())
-                .toList();
+                .flatMap(topic -> topic.partitions().stream());
+    }
+
+    private static boolean hasOnlyLeaderlessPartitions(List<Described> topics) {
+        List<MetadataApi.PartitionInfo> partitions = partitionsOf(topics).toList();
         return !partitions.isEmpty()
                 && partitions.stream().allMatch(partition -> partition.leader().isEmpty());
     }

@@ -85,9 +85,10 @@ final class ProduceHandler {
                         .setIndex(partition.index())
                         .setBaseOffset(NO_OFFSET);
                 results.partitionResponses().add(result);
-                boolean transactional = isTransactional(partition.records());
                 Bytes batches = batches(partition.records());
-                Errors refusal = refusal(batches, data.acks(), request.version());
+                RecordBatch first = firstBatch(batches);
+                boolean transactional = first != null && first.isTransactional();
+                Errors refusal = refusal(first, batches.size(), data.acks(), request.version());
                 if (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
                     result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
                     request.writes().onBatchRefused();
@@ -130,22 +131,30 @@ final class ProduceHandler {
                 request.version() >= CLIENT_PAUSES_VERSION, waitedMillis, api.quotaWaitMillis(request.context())));
     }
 
-    /** Applies the rules that only Kafka's protocol has. */
-    private static Errors refusal(Bytes batches, int acks, int version) {
+    /** Returns null if the batch is incomplete or has another format. The validator reports that with details. */
+    private static @Nullable RecordBatch firstBatch(Bytes batches) {
+        try {
+            return RecordBatch.at(batches, 0);
+        } catch (CorruptRecordBatchException e) {
+            return null;
+        }
+    }
+
+    /** Applies the rules that only Kafka's protocol has, such as one batch for each partition, with base offset 0. */
+    private static Errors refusal(@Nullable RecordBatch first, int totalBytes, int acks, int version) {
         if (acks < -1 || acks > 1) {
             return Errors.INVALID_REQUIRED_ACKS;
+        } else if (first == null) {
+            return Errors.NONE;
         }
         try {
-            RecordBatch batch = RecordBatch.at(batches, 0);
-            if (version < ZSTD_VERSION && batch.compression() == Compression.ZSTD) {
+            if (version < ZSTD_VERSION && first.compression() == Compression.ZSTD) {
                 return Errors.UNSUPPORTED_COMPRESSION_TYPE;
             }
-            return batch.sizeInBytes() < batches.size() || batch.baseOffset() != 0
-                    ? Errors.INVALID_RECORD
-                    : Errors.NONE;
-        } catch (CorruptRecordBatchException e) {
+        } catch (CorruptRecordBatchException unknownCodec) {
             return Errors.NONE; // The validator reports it with details.
         }
+        return first.sizeInBytes() < totalBytes || first.baseOffset() != 0 ? Errors.INVALID_RECORD : Errors.NONE;
     }
 
     /**
@@ -282,15 +291,5 @@ final class ProduceHandler {
 
     private static Stream<PartitionProduceResponse> partitions(ProduceResponseData response) {
         return response.responses().stream().flatMap(topic -> topic.partitionResponses().stream());
-    }
-
-    /** Reads the first batch's header. The validator reports any corruption. */
-    private static boolean isTransactional(@Nullable BaseRecords records) {
-        try {
-            var first = records == null ? null : ((MemoryRecords) records).firstBatch();
-            return first != null && first.isTransactional();
-        } catch (RuntimeException corrupt) {
-            return false;
-        }
     }
 }
