@@ -64,13 +64,18 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     /** Whether the client may stay connected without SASL, because it has a certificate or security is off. */
     private final boolean saslOptional;
 
+    /** In request order. Invariant: it has at most one element, or only produce requests. */
     private final Queue<InFlight> inFlight = new ArrayDeque<>();
+
+    /** Invariant: the sum of the sizes in {@link #inFlight}. */
     private long inFlightBytes;
 
     /** The request that cannot start yet. It is charged to {@link #memory}. */
     private @Nullable ByteBuffer waiting;
 
+    /** Whether authentication without SASL has started. It is never reset, because a failure ends the connection. */
     private boolean authenticating;
+
     private boolean retryScheduled;
     /** Whether further requests are discarded. */
     private boolean stopping;
@@ -130,12 +135,14 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         if (oldest != null && (key != ApiKeys.PRODUCE.id || oldest.key() != key)) {
             return false;
         }
+        // No SASL request is in flight here, so none can change the authenticator's state during the checks below.
         if (authenticator.expectsRawToken()) {
             key = ApiKeys.SASL_AUTHENTICATE.id;
         } else if (bytes < HEADER_BYTES_MIN) {
             dispatcher.fail(CloseCause.PROTOCOL_ERROR, "it sent a Kafka request of only " + bytes + " bytes");
             return true;
         }
+        // The decoder does not know the API, so it has applied only the larger limit of Produce.
         if (key != ApiKeys.PRODUCE.id && bytes > service.requestBytesMax()) {
             dispatcher.fail(
                     CloseCause.PROTOCOL_ERROR,
@@ -153,6 +160,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
     }
 
     private boolean enqueue(ByteBuffer frame, InFlight request) {
+        // Retain first, because another thread can finish the request as soon as it is queued.
         dispatcher.retain();
         Session session = authenticator.isAuthenticated() ? authenticator.session() : Session.ANONYMOUS;
         RequestContext caller = connection.contextOf(session);
@@ -200,6 +208,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         }
     }
 
+    /** The written frames belong to the oldest requests, because each request has exactly one, in request order. */
     private void onResponsesWritten(int count) {
         for (int i = 0; i < count; i++) {
             InFlight request = inFlight.remove();
@@ -214,6 +223,7 @@ final class KafkaConnection extends ChannelInboundHandlerAdapter {
         proceed();
     }
 
+    /** Retries the waiting request. Every event that can unblock it must call this, because reading is paused. */
     private void proceed() {
         if (!channel.isOpen()) {
             return;

@@ -53,13 +53,23 @@ final class KafkaDispatcher {
     private final ReceiveMemoryPool.Account memory;
     private final ResponseSequencer responses;
     private final ConnectionResources resources;
+
+    /** The SASL APIs, which need this connection's state, and ApiVersions, which advertises them too. */
     private final KafkaHandlers connectionHandlers = new KafkaHandlers();
 
     /** The number of unfinished requests, plus one while the connection is open. */
     private final AtomicInteger references = new AtomicInteger(1);
 
+    /**
+     * Set when the broker ends the connection. A client expects its responses in request order, so none may follow one
+     * that is missing.
+     */
     private volatile boolean failed;
+
+    /** Set when the channel has closed. Unless {@link #failed} is set too, queued produce requests can still start. */
     private volatile boolean disconnected;
+
+    /** Whether a produce request with acks has started after the disconnect. Only {@link #dispatch} uses it. */
     private boolean hasUnsendableResponse;
 
     /** Creates a dispatcher that charges large requests and responses to {@code memory}. */
@@ -90,6 +100,7 @@ final class KafkaDispatcher {
         references.incrementAndGet();
     }
 
+    /** Closing the writes cancels those in flight, so it waits for both the disconnect and the last request. */
     void release() {
         if (references.decrementAndGet() == 0) {
             resources.closeWrites();
@@ -136,6 +147,8 @@ final class KafkaDispatcher {
         try {
             start = parse(frame, keyId, version, slot);
         } catch (RuntimeException e) {
+            // Each API has its own error response, which is built from the parsed request. As in Kafka, a request that
+            // cannot be parsed therefore closes the connection.
             String name = ApiKeys.hasId(keyId) ? ApiKeys.forId(keyId).name : "API key " + keyId;
             String problem = Objects.requireNonNullElse(e.getMessage(), "it is truncated");
             fail(
@@ -153,6 +166,7 @@ final class KafkaDispatcher {
         KafkaHandlers.Entry api = find(keyId);
         ApiKeys key = api.key();
         int correlationId = frame.getInt(2 * Short.BYTES);
+        // A client sends ApiVersions before it knows the broker's versions, so a newer one is not a protocol error.
         if (key == ApiKeys.API_VERSIONS && !api.serves(version)) {
             return () -> send(slot, VersionNegotiation.rejectApiVersions(correlationId, api), () -> {});
         }
@@ -207,6 +221,7 @@ final class KafkaDispatcher {
         KafkaRequest request =
                 new KafkaRequest(header, resources, errors, reason -> fail(CloseCause.REQUEST_FAILED, reason));
         if (heapBytes >= CHARGED_REQUEST_BYTES_MIN) {
+            // A disconnect closes the account, so the charge fails. A produce request must still be written then.
             if (!charge(heapBytes) && !disconnected) {
                 send(slot, null, () -> {});
                 return;
@@ -222,6 +237,7 @@ final class KafkaDispatcher {
             result = CompletableFuture.failedFuture(e);
         }
         var unused = result.whenComplete((response, thrown) -> {
+            // Every path must complete the slot. Otherwise the request would never release its memory.
             ResponseEncoder.Encoded encoded = null;
             try {
                 ApiMessage message = thrown == null ? response : errorResponse(body, request.error(thrown));
@@ -271,6 +287,10 @@ final class KafkaDispatcher {
         return response;
     }
 
+    /**
+     * Completes a slot. A null response becomes a frame without bytes, so that the connection still counts the request
+     * as finished. Only copied bytes are charged here, because the API has reserved memory for fetched records.
+     */
     private void send(ResponseSequencer.Slot slot, ResponseEncoder.@Nullable Encoded response, Runnable onWritten) {
         int charged =
                 response == null || response.copiedBytes() < CHARGED_RESPONSE_BYTES_MIN ? 0 : response.copiedBytes();

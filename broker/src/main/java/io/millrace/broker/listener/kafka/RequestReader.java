@@ -31,6 +31,8 @@ final class RequestReader extends ByteBufferAccessor {
     private int fields;
     private long stringBytes;
     private int longestString;
+
+    /** Bounds the cost of comparing two strings of the request, which ends with the shorter one. */
     private int secondLongestString;
 
     RequestReader(ByteBuffer frame) {

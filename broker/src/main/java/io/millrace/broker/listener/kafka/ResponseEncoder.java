@@ -15,6 +15,8 @@ import java.util.List;
 /** The encoder of one response. It copies the small fields into one buffer, and only refers to the records. */
 final class ResponseEncoder extends ByteBufferAccessor {
     private final List<ByteBuffer> parts = new ArrayList<>();
+
+    /** The buffer's bytes before this position are already in {@link #parts}. */
     private int partStart;
 
     private ResponseEncoder(int copiedBytes) {

@@ -30,6 +30,8 @@ final class ResponseSequencer {
         void complete(ResponseFrame frame) {
             synchronized (ResponseSequencer.this) {
                 response = frame;
+                // The writer is called under the lock. Otherwise two threads could remove their slots in order, and
+                // then pass the responses on in the opposite order.
                 for (Slot head = slots.peek(); head != null && head.response != null; head = slots.peek()) {
                     slots.remove();
                     writer.accept(head.response);

@@ -77,6 +77,7 @@ final class EntryRunner {
         AtomicInteger next = new AtomicInteger();
         IntFunction<CompletionStage<Void>> start =
                 index -> one(all.get(index), step, failure).thenAccept(result -> results.set(index, result));
+        // Each lane runs one entry at a time and then takes the next one, so a slow entry delays only its own lane.
         CompletableFuture<?>[] lanes = new CompletableFuture<?>[Math.min(IN_FLIGHT_MAX, all.size())];
         for (int i = 0; i < lanes.length; i++) {
             CompletableFuture<Void> lane = new CompletableFuture<>();

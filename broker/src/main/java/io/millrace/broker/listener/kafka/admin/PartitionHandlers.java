@@ -109,6 +109,7 @@ final class PartitionHandlers {
     }
 
     private CompletionStage<Void> elect(NamedPartition entry, byte type, RequestContext context) {
+        // The other type is an unclean election. Raft has none, because a leader must have every committed entry.
         if (type != ElectionType.PREFERRED.value) {
             throw admin.hasLeader(entry.topic(), entry.partition(), context)
                     ? new Refusal(Errors.ELECTION_NOT_NEEDED, "The partition has a leader.")
@@ -125,6 +126,7 @@ final class PartitionHandlers {
     }
 
     private static Map.Entry<String, PartitionResult> elected(NamedPartition entry, EntryError error) {
+        // The preferred replica can become the leader between the API's check and the transfer.
         boolean alreadyLeads = error.cause() instanceof ApiError.LeaderNotTransferred failed && failed.alreadyLeader();
         EntryError mapped = alreadyLeads
                 ? error.mapping(ApiError.LeaderNotTransferred.class, Errors.ELECTION_NOT_NEEDED)
@@ -170,6 +172,7 @@ final class PartitionHandlers {
                                         .setPartitions(partitions))));
     }
 
+    /** Returns whether single targets may be at fault. The excluded errors would only repeat for each target. */
     private static boolean isRejection(EntryError outcome) {
         return outcome.error() != Errors.NONE
                 && !(outcome.cause() instanceof ApiError.NotAuthorized
@@ -202,6 +205,7 @@ final class PartitionHandlers {
         if (mayResize || targets.stream().allMatch(target -> target.replicas() == null)) {
             return admin.reassignPartitions(real, context);
         }
+        // The API has no option to keep the replication factor, so a dry run checks it. The two calls are not atomic.
         return admin.reassignPartitions(change.setDryRun(true).build(), context).thenCompose(plan -> {
             if (plan.getMovesList().stream().anyMatch(move -> move.getFromCount() != move.getToCount())) {
                 throw new Refusal(

@@ -57,6 +57,7 @@ final class TopicHandlers {
     /** The limit for all topics of a request, as in Kafka. The controller places each partition, even to validate. */
     private static final int CREATED_PARTITIONS_MAX = 10_000;
 
+    /** Kafka's value for a partition count or replication factor that the request leaves open. */
     private static final int DEFAULT = -1;
 
     private final Apis apis;
@@ -124,6 +125,7 @@ final class TopicHandlers {
                 .setErrorMessage(exists ? "Topic '" + name + "' already exists." : error.message());
     }
 
+    /** Returns empty for a topic that the caller may not see, so that the result does not reveal that it exists. */
     private Optional<Uuid> visibleId(String name, RequestContext context) {
         return apis.access().visibleTopics(context).test(name)
                 ? apis.metadata().topic(name, context).map(topic -> topicIds.toUuid(topic.id()))
@@ -188,6 +190,7 @@ final class TopicHandlers {
 
     CompletionStage<DeleteTopicsResponseData> deleteTopics(DeleteTopicsRequestData data, KafkaRequest request) {
 
+        // Each version has only one of the two lists. The newer one can name a topic by its id (KIP-516).
         List<DeleteTopicState> topics = Stream.concat(
                         data.topics().stream(),
                         data.topicNames().stream().map(name -> new DeleteTopicState().setName(name)))
@@ -198,6 +201,7 @@ final class TopicHandlers {
                         EntryRunner.distinct(topics, DeleteTopicState::toString),
                         (topic, context) -> {
                             requireUnique(topic.toString(), duplicates);
+                            // The response has the id, which cannot be looked up after the deletion.
                             Uuid id = topic.name() == null
                                     ? topic.topicId()
                                     : visibleId(topic.name(), context).orElse(Uuid.ZERO_UUID);

@@ -28,7 +28,10 @@ import java.util.concurrent.CompletionStage;
 /** The handlers of ConsumerGroupHeartbeat and ConsumerGroupDescribe (KIP-848). Thread-safe. */
 public final class ConsumerGroupHandlers {
     private static final int LEAVE_EPOCH = -1;
+
+    /** The epoch with which a static member leaves temporarily, so that its next instance can take its place. */
     private static final int STATIC_LEAVE_EPOCH = -2;
+
     private static final int UNCHANGED_TIMEOUT = -1;
     private static final byte CLASSIC_MEMBER_TYPE = 0;
     private static final byte CONSUMER_MEMBER_TYPE = 1;
@@ -81,6 +84,7 @@ public final class ConsumerGroupHandlers {
                 && data.memberEpoch() == 0
                 && data.memberId().isEmpty();
         String memberId = needsId ? Uuid.randomUuid().toString() : data.memberId();
+        // A null field is unchanged since the last heartbeat, so it must stay distinct from an empty one.
         var heartbeat = new ConsumerGroupApi.Heartbeat(
                 data.groupId(),
                 memberId,
@@ -120,6 +124,11 @@ public final class ConsumerGroupHandlers {
                         .toList());
     }
 
+    /**
+     * A member that joins with an instance id in use gets UNRELEASED_INSTANCE_ID. With a later epoch, the same conflict
+     * means that another instance has replaced the sender. A wrong epoch fences the member here, whereas the offset
+     * APIs report it as stale.
+     */
     private static short heartbeatError(ApiError error, ConsumerGroupHeartbeatRequestData data) {
         if (error instanceof ApiError.InstanceIdInUse && data.memberEpoch() != 0) {
             return Errors.FENCED_INSTANCE_ID.code();

@@ -47,7 +47,11 @@ final class GroupAdminHandlers {
     private static final byte GROUP_KEY_TYPE = 0;
     private static final byte TRANSACTION_KEY_TYPE = 1;
     private static final String SHARE_TYPE = "share";
+
+    /** From this version, FindCoordinator has a list of keys (KIP-699). */
     private static final int FIND_BATCH_VERSION = 4;
+
+    /** Before this version, an unknown group is described as "Dead", without an error (KIP-1043). */
     private static final int DESCRIBE_NOT_FOUND_VERSION = 6;
 
     private final Apis apis;
@@ -209,6 +213,7 @@ final class GroupAdminHandlers {
 
     /** Deletes a consumer group or a share group. The request names no type, so it fails if both exist. */
     private CompletionStage<Void> deleteGroup(String group, RequestContext caller) {
+        // Authorize before the lookups, whose errors would reveal which groups exist.
         apis.access().require(caller, Operation.DELETE, Resource.group(group));
         var delete = DeleteGroupRequest.newBuilder().setGroup(group).build();
         CompletionStage<Boolean> shared = GroupRequestValidator.hasNameLength(group)

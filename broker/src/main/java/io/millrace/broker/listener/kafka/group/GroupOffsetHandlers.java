@@ -58,8 +58,13 @@ import java.util.function.Function;
 final class GroupOffsetHandlers {
     private static final int FETCH_GROUP_ERROR_VERSION = 2;
     private static final int FETCH_BATCH_VERSION = 8;
+
+    /** The first version of OffsetCommit that has GROUP_ID_NOT_FOUND. */
     private static final int UNKNOWN_GROUP_VERSION = 9;
+
+    /** Applies to OffsetCommit and OffsetFetch. The other two APIs have only lower versions. */
     private static final int TOPIC_ID_VERSION = 10;
+
     /** The version of TxnOffsetCommit that adds the group to the transaction (KIP-890). */
     private static final int ADDS_GROUP_VERSION = 5;
 
@@ -119,6 +124,7 @@ final class GroupOffsetHandlers {
                         request));
     }
 
+    /** GroupNotEmpty means here that the commit has no member id, although the group has members. */
     private static short commitCode(ApiError error) {
         if (error instanceof ApiError.GroupNotEmpty) {
             return Errors.UNKNOWN_MEMBER_ID.code();
@@ -236,6 +242,7 @@ final class GroupOffsetHandlers {
 
     private CompletionStage<OffsetFetchResponseGroup> fetchGroup(
             OffsetFetchRequestGroup group, boolean requireStable, RequestContext caller, KafkaRequest request) {
+        // A UUID from another cluster cannot be rebuilt from its TopicRef, but the response must repeat it.
         Map<TopicRef, Uuid> requestedIds = new HashMap<>();
         List<PartitionRef> partitions = new ArrayList<>();
         for (OffsetFetchRequestTopics topic :
@@ -244,6 +251,7 @@ final class GroupOffsetHandlers {
             requestedIds.put(ref, topic.topicId());
             topic.partitionIndexes().forEach(partition -> partitions.add(new PartitionRef(ref, partition)));
         }
+        // Only KIP-848 members identify themselves. For other callers, the epoch is -1 and no member is checked.
         String memberId = group.memberEpoch() < 0 ? "" : orEmpty(group.memberId());
         Optional<List<PartitionRef>> selection = group.topics() == null ? Optional.empty() : Optional.of(partitions);
         OffsetFetchResponseGroup response = new OffsetFetchResponseGroup().setGroupId(group.groupId());

@@ -32,9 +32,16 @@ import java.util.concurrent.CompletionStage;
  * The handler of Fetch. It creates no fetch sessions, so every request lists all of its partitions (KIP-227).
  */
 final class FetchHandler {
+    /** See {@link ThrottleTime}. */
     private static final int CLIENT_PAUSES_VERSION = 8;
+
+    /** From this version, a consumer sends its rack and can be redirected to a follower (KIP-392). */
     private static final int FOLLOWER_FETCH_VERSION = 11;
+
+    /** From this version, ids replace topic names (KIP-516). */
     private static final int TOPIC_IDS_VERSION = 13;
+
+    /** From this version, an error names the leader and its address, which saves a Metadata request (KIP-951). */
     private static final int LEADER_HINT_VERSION = 16;
 
     private final LeaderReadApi api;
@@ -59,6 +66,7 @@ final class FetchHandler {
             return CompletableFuture.completedFuture(response.setErrorCode(Errors.FETCH_SESSION_ID_NOT_FOUND.code()));
         }
         boolean byId = request.version() >= TOPIC_IDS_VERSION;
+        // Replicas use Raft, so a fetch that claims to come from one is refused. Version 15 moved the id (KIP-903).
         boolean fromReplica = data.replicaId() >= 0 || data.replicaState().replicaId() >= 0;
         boolean readCommitted = isReadCommitted(data.isolationLevel());
         int waitMillis = data.maxWaitMs();
@@ -79,6 +87,7 @@ final class FetchHandler {
                 if (fromReplica || (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC))) {
                     Errors error = fromReplica ? Errors.CLUSTER_AUTHORIZATION_FAILED : Errors.UNKNOWN_TOPIC_ID;
                     results.partitions().add(result.setErrorCode(error.code()));
+                    // The API does not see this partition, so it would delay the error until the others have records.
                     waitMillis = 0;
                     continue;
                 }
@@ -134,6 +143,7 @@ final class FetchHandler {
                         isReadCommitted(data.isolationLevel()),
                         request.reads()))
                 .thenApply(fetched -> {
+                    // The response refers to the batches, so their memory stays reserved until it is written.
                     request.onResponseWritten(fetched.onSent());
                     return fetched.message();
                 })
@@ -151,6 +161,10 @@ final class FetchHandler {
         return CompletableFuture.completedFuture(null);
     }
 
+    /**
+     * With read_committed, the response has the aborted batches and their list, and the client drops them. KafkaJS
+     * advances only past records that it receives, so it would stall at a large transaction that the broker left out.
+     */
     private void fill(Slot slot, PartitionRecords records, int version, Set<Integer> leaders) {
         PartitionData result = slot.result();
         ApiError error = records.error();

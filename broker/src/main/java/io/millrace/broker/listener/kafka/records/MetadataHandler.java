@@ -41,7 +41,10 @@ import org.jspecify.annotations.Nullable;
 /** The handler of Metadata and DescribeCluster. */
 final class MetadataHandler {
     private static final int LISTENER_NOT_FOUND_VERSION = 6;
+
+    /** Versions 10 and 11 have the field for a topic id, but Kafka does not implement it for them. */
     private static final int TOPIC_IDS_VERSION = 12;
+
     private static final int ENDPOINT_TYPE_BROKERS = 1;
     private static final int ENDPOINT_TYPE_CONTROLLERS = 2;
 
@@ -107,6 +110,9 @@ final class MetadataHandler {
                 });
     }
 
+    /**
+     * Waits briefly for running elections. A client that gets no leader usually backs off for longer than they take.
+     */
     private CompletionStage<List<Described>> awaitLeaders(List<Described> topics, KafkaRequest request) {
         List<BooleanSupplier> elections = new ArrayList<>();
         topics.stream().map(Described::topic).filter(Objects::nonNull).forEach(topic -> topic.partitions().stream()
@@ -137,6 +143,7 @@ final class MetadataHandler {
     }
 
     private List<Described> describe(MetadataRequestData data, KafkaRequest request) {
+        // Version 0 has no null list, and requests all topics with an empty one. Later, an empty list requests none.
         if (data.topics() == null || (request.version() == 0 && data.topics().isEmpty())) {
             return metadata.visibleTopics(request.context()).stream()
                     .map(this::found)
@@ -163,6 +170,7 @@ final class MetadataHandler {
         return topics;
     }
 
+    /** An error has no topic name. Ids are easy to guess, so an unauthorized caller could otherwise list all names. */
     private Described byId(Uuid id, KafkaRequest request) {
         String name = routing.topicName(id);
         Errors error = Errors.UNKNOWN_TOPIC_ID;

@@ -59,6 +59,7 @@ final class OffsetLookupHandler {
 
     CompletionStage<ListOffsetsResponseData> listOffsets(ListOffsetsRequestData data, KafkaRequest request) {
         ListOffsetsResponseData response = new ListOffsetsResponseData();
+        // A repeated partition gets one entry with an error, so the repetitions are counted before any lookup.
         Set<NamedPartition> seen = new HashSet<>();
         Map<NamedPartition, Integer> counts = new HashMap<>();
         data.topics().forEach(topic -> topic.partitions()

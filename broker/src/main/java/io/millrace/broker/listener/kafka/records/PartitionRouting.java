@@ -47,6 +47,7 @@ record PartitionRouting(MetadataApi metadata, TopicIds ids) {
         if (error instanceof ApiError.NotAuthorized) {
             return Errors.TOPIC_AUTHORIZATION_FAILED;
         }
+        // The code says whose metadata is stale (KIP-320): the client's if it is fenced, and otherwise this broker's.
         if (error instanceof ApiError.NoLeader && source.expectedEpoch() >= 0) {
             CurrentLeader leader =
                     metadata.leader(source.topic(), source.partition()).orElse(null);

@@ -40,12 +40,24 @@ import org.jspecify.annotations.Nullable;
  * {@code acks} waits for the commit on a quorum.
  */
 final class ProduceHandler {
+    /** Older clients do not know KAFKA_STORAGE_ERROR, so they get another retriable code. */
     private static final int STORAGE_ERROR_VERSION = 4;
+
+    /** See {@link ThrottleTime}. */
     private static final int CLIENT_PAUSES_VERSION = 6;
+
+    /** The first version that may carry Zstandard batches (KIP-110). */
     private static final int ZSTD_VERSION = 7;
+
+    /** From this version, an error names the leader and its address, which saves a Metadata request (KIP-951). */
     private static final int LEADER_HINT_VERSION = 10;
+
+    /** From this version, a write adds its partition to the transaction, without AddPartitionsToTxn (KIP-890). */
     private static final int ADDS_PARTITION_VERSION = 12;
+
+    /** From this version, ids replace topic names (KIP-516). */
     private static final int TOPIC_IDS_VERSION = 13;
+
     private static final long NO_OFFSET = -1;
 
     /** The errors with which Kafka reports the log start offset. It also does so with errors of single records. */
@@ -62,6 +74,13 @@ final class ProduceHandler {
         this.routing = routing;
     }
 
+    /**
+     * Passes every batch to the API before it returns. The connection's next request starts right afterwards, and could
+     * overtake a batch that was left for later.
+     *
+     * <p>The writes complete on various threads. Each changes only its own entry, and the response is read after all
+     * have completed, so it needs no lock.
+     */
     CompletionStage<ProduceResponseData> produce(ProduceRequestData data, KafkaRequest request) {
         if (!request.isAbandoned()) { // The requests that outlive their client share one limit.
             request.writes().startRequest();
@@ -91,10 +110,13 @@ final class ProduceHandler {
                 Errors refusal = refusal(first, batches.size(), data.acks(), request.version());
                 if (byId && name.equals(PartitionRouting.UNKNOWN_TOPIC)) {
                     result.setErrorCode(Errors.UNKNOWN_TOPIC_ID.code());
+                    // The producer retries this batch. If the topic becomes known first, its partition must not accept
+                    // the next pipelined batch as the start of the producer's sequence.
                     request.writes().onBatchRefused();
                 } else if (refusal != Errors.NONE) {
                     result.setErrorCode(refusal.code());
                 } else if (transactional && transaction.isEmpty()) {
+                    // A transactional write is authorized by its transactional id, which this request lacks.
                     result.setErrorCode(Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code());
                 } else {
                     writes.add(api.produceAsLeader(

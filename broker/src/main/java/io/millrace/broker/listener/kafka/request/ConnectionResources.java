@@ -57,6 +57,7 @@ public final class ConnectionResources {
 
     /** Cancels the reads and releases the response memory, because the connection is closed. */
     public void closeReads() {
+        // Close the account first. A read context that is opened after the check below then finds it closed.
         responseMemory.close();
         ReadContext opened;
         synchronized (this) {

@@ -43,6 +43,7 @@ public final class KafkaCalls {
         RequestContext caller = request.context();
         long deadlineNanos = System.nanoTime() + WAITING_TIMEOUT.toNanos();
         List<K> all = keys.toList();
+        // Needs no lock, because each part starts only after the previous one has completed.
         List<CompletableFuture<R>> calls = new ArrayList<>();
         CompletionStage<Void> done = CompletableFuture.completedFuture(null);
         for (int from = 0; from < all.size(); from += IN_FLIGHT_MAX) {

@@ -35,6 +35,7 @@ public final class TopicIds {
                 : OptionalLong.empty();
     }
 
+    /** Threads may race to set the field, but they compute the same value. */
     private long clusterBits() {
         if (clusterBits == 0) {
             String id = clusterId.get().orElseThrow(() -> new ApiError.BrokerNotReady(

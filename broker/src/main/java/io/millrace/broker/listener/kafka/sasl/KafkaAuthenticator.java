@@ -36,11 +36,15 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KafkaAuthenticator {
     private enum State {
+        /** No handshake yet. Any request except ApiVersions and SASL starts an authentication without SASL. */
         INITIAL,
         /** After SaslHandshake version 0, the SASL messages are frames without a Kafka header. */
         RAW_TOKENS,
+        /** After SaslHandshake version 1. Other APIs are refused, even during a re-authentication. */
         SASL_REQUESTS,
+        /** SaslHandshake version 1 with the same mechanism leads back to {@link #SASL_REQUESTS}. */
         AUTHENTICATED,
+        /** The connection is closed, or closes after the response in flight. */
         FAILED
     }
 
@@ -54,6 +58,7 @@ public final class KafkaAuthenticator {
     /** Empty until the first SASL handshake. */
     private volatile String mechanism = "";
 
+    /** Invariant: not null in the states RAW_TOKENS and SASL_REQUESTS. */
     private volatile @Nullable SaslExchange exchange;
 
     /**
@@ -191,6 +196,7 @@ public final class KafkaAuthenticator {
     /** Returns 0 if the client need not authenticate again. */
     private static long lifetimeMillis(@Nullable Session authenticated) {
         OptionalLong remaining = authenticated == null ? OptionalLong.empty() : authenticated.remainingMillis();
+        // A session that is just expiring must not get 0, which means an unlimited lifetime.
         return remaining.isPresent() ? Math.max(1, remaining.getAsLong()) : 0;
     }
 
@@ -209,11 +215,13 @@ public final class KafkaAuthenticator {
     }
 
     private CompletionStage<Void> accept(Session authenticated) {
+        // The connection's quota and share session belong to its first principal.
         if (session.isAuthenticated() && !session.principal().equals(authenticated.principal())) {
             throw SaslExchange.invalid("re-authentication cannot change the principal");
         }
         return admission.apply(authenticated).thenRun(() -> {
             exchange = null;
+            // The session comes first, because the event loop uses it as soon as it sees the new state.
             session.set(authenticated);
             state = State.AUTHENTICATED;
         });
@@ -227,6 +235,7 @@ public final class KafkaAuthenticator {
         });
     }
 
+    /** Lets the client read the error. The state changes now, so that a pipelined request gets no second attempt. */
     private void closeAfterResponse(KafkaRequest request, String reason) {
         state = State.FAILED;
         request.onResponseWritten(() -> close(reason));

@@ -5,7 +5,11 @@ import io.millrace.node.security.Session;
 import io.millrace.protocol.security.Principal;
 import org.jspecify.annotations.Nullable;
 
-/** The identity of a Kafka connection. Re-authentication replaces its credentials. Thread-safe. */
+/**
+ * The identity of a Kafka connection. Re-authentication replaces its credentials. Thread-safe.
+ *
+ * <p>The connection's API contexts keep this object for their whole life, so it delegates to the latest session.
+ */
 final class KafkaSession implements Session {
     private volatile @Nullable Session current;
 

@@ -17,6 +17,7 @@ import java.util.regex.Pattern;
 final class SaslMechanisms {
     static final List<String> NAMES = List.of("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER");
 
+    /** The authorization identity, the user and the password. In a Basic header, a colon would end the user name. */
     private static final Pattern PLAIN = Pattern.compile("([^\\x00]*)\\x00([^\\x00:]+)\\x00([^\\x00]+)");
 
     private SaslMechanisms() {}

@@ -16,8 +16,12 @@ import org.jspecify.annotations.Nullable;
 
 /** The messages of SCRAM (RFC 5802), without channel binding. Optional extensions are ignored. */
 final class ScramExchange implements SaslExchange {
+    /** The user and the client's nonce, which is printable ASCII without a comma. */
     private static final Pattern CLIENT_FIRST = Pattern.compile("n=([^,]+),r=([!-+\\--~]+)(?:,.*)?");
+
+    /** The part that the proof signs, with the encoded GS2 header and the nonce inside it, and then the proof. */
     private static final Pattern CLIENT_FINAL = Pattern.compile("(c=([^,]+),r=([^,]+)(?:,.*)?),p=([^,]+)");
+
     /** Limits what an unauthenticated connection keeps between its messages. */
     private static final int MESSAGE_LENGTH_MAX = 2_048;
 
@@ -47,7 +51,9 @@ final class ScramExchange implements SaslExchange {
         Matcher fields = match(CLIENT_FIRST, message.body());
         String user = Gs2Message.decodeName(fields.group(1));
         SaslExchange.requireOwnIdentity(message.authorizationId(), user);
+        // An unknown user gets a challenge too, so that the response does not reveal which users exist.
         ScramChallenge challenge = authenticator.startScram(mechanism, user, client);
+        // The proof signs the server's random part, so a recorded exchange cannot be replayed.
         String nonce = fields.group(2) + UUID.randomUUID();
         String serverFirst = "r=" + nonce + ",s=" + challenge.salt() + ",i=" + challenge.iterations();
         started = new Started(message, fields.group(2), nonce, serverFirst, challenge);

@@ -25,9 +25,14 @@ final class AcknowledgementBatches {
             Settlement.Action.RENEW);
 
     private final Map<SessionPartition, Map<Settlement.Action, Settlement.Builder>> settlements = new LinkedHashMap<>();
+
+    /** The end of each partition's last valid batch. The next must start above it, so no offset gets two actions. */
     private final Map<SessionPartition, Long> lastOffsets = new HashMap<>();
+
     private final Map<SessionPartition, String> problems = new HashMap<>();
     private final int typeMax;
+
+    /** The number of offsets in the valid batches of all partitions. Invariant: at most {@link #OFFSETS_MAX}. */
     private int offsets;
 
     /** @param renews whether the request has announced renewals */
@@ -42,6 +47,7 @@ final class AcknowledgementBatches {
      */
     void add(SessionPartition partition, long firstOffset, long lastOffset, List<Byte> types) {
         var byAction = settlements.computeIfAbsent(partition, absent -> new EnumMap<>(Settlement.Action.class));
+        // The cast can overflow, so the count is used only after the range has passed the first two checks.
         int count = (int) (lastOffset - firstOffset) + 1;
         if (firstOffset <= lastOffsets.getOrDefault(partition, -1L) || lastOffset < firstOffset) {
             problems.put(partition, "must have ascending offsets that are not negative");

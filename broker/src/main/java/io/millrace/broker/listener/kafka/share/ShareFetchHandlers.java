@@ -113,6 +113,8 @@ final class ShareFetchHandlers {
         if (session == null || error != Errors.NONE) {
             return CompletableFuture.completedFuture(onError.apply(error));
         }
+        // The closing request can have acknowledgements. They come first, because the end releases the session's
+        // leases.
         CompletionStage<R> handled = handler.apply(session);
         return epoch == ShareSession.CLOSE_EPOCH
                 ? handled.thenCompose(
@@ -156,6 +158,7 @@ final class ShareFetchHandlers {
                     }
                 }
             }
+            // A fetch that renews leases (KIP-1222) or closes the session only carries acknowledgements.
             boolean wantsRecords =
                     data.shareSessionEpoch() != ShareSession.CLOSE_EPOCH && !data.isRenewAck() && data.maxRecords() > 0;
             CompletionStage<Void> done = wantsRecords
@@ -197,6 +200,7 @@ final class ShareFetchHandlers {
         /** Applies the acknowledgements. Each of their partitions gets a result. */
         private CompletionStage<Void> settle() {
             List<Settlement> settlements = new ArrayList<>();
+            // Parallel to the settlements, because the API reports a failure by its index.
             List<PartitionData> owners = new ArrayList<>();
             for (SessionPartition partition : acknowledgements.partitions()) {
                 PartitionData result = result(partition);
@@ -226,6 +230,7 @@ final class ShareFetchHandlers {
                     });
         }
 
+        /** An unknown group or member holds no leases, so it gets the same code as an expired lease. */
         private void notSettled(PartitionData result, ApiError error) {
             Errors code =
                     switch (KafkaErrors.of(error)) {
@@ -280,6 +285,7 @@ final class ShareFetchHandlers {
 
         private void addRecords(ShareSubscriber subscriber, List<Delivery> deliveries) {
             if (request.responseMemory().isClosed()) { // The connection ended during the wait.
+                // The client never saw these records, so this attempt must not count towards their delivery limit.
                 apis.queues().shares().returnUnsent(subscriber, deliveries, request.context());
                 return;
             }

@@ -84,6 +84,7 @@ final class ShareHeartbeatHandler {
                     null,
                     request);
         }
+        // Only the connection remembers the topics. After a reconnect, the error makes the member join and send them.
         LastHeartbeat last = request.connectionState().get(LastHeartbeat.class);
         if (last == null
                 || !last.subscriber().group().equals(data.groupId())

@@ -12,12 +12,19 @@ final class ShareSession {
 
     final String group;
     final String memberId;
+
+    /** Marks this session's leases at the coordinator. Never 0, which stands for a lease without a session. */
     final long id;
+
     final Set<SessionPartition> partitions = new ConcurrentSkipListSet<>();
 
     /** The duration of the latest leases, or Kafka's default before the first. */
     volatile int leaseMillis = 30_000;
 
+    /**
+     * Detects a lost or repeated request, after which the two sides could disagree about the partitions. It wraps to 1,
+     * because 0 and -1 open and close a session.
+     */
     private int nextEpoch = OPEN_EPOCH;
 
     ShareSession(String group, String memberId, long id) {

@@ -26,7 +26,9 @@ final class ShareSessionCache {
         }
     }
 
+    /** The key includes the principal, so that knowing a member's id is not enough to use or replace its session. */
     private final Map<String, ShareSession> sessions = new ConcurrentHashMap<>();
+
     private final ShareApi shares;
 
     ShareSessionCache(ShareApi shares) {
@@ -40,6 +42,7 @@ final class ShareSessionCache {
         ShareSession session = sessions.compute(
                 key(group, memberId, caller),
                 (key, previous) -> new ShareSession(group, memberId, previous == null ? newId : previous.id));
+        // End the connection's previous session only now. If it was this member's, it is replaced and keeps its leases.
         Optional.ofNullable(request.connectionState().get(Opened.class)).ifPresent(Opened::onClosed);
         request.connectionState().put(new Opened(() -> end(session, true, caller)));
         return session;
@@ -52,6 +55,8 @@ final class ShareSessionCache {
     /** Releases the records of a session, unless it has ended or was replaced. */
     CompletionStage<Void> end(ShareSession session, boolean disconnected, RequestContext caller) {
         var member = new ShareSubscriber(session.group, session.memberId, "", List.of(), session.id);
+        // A member can reconnect and open a session before its old connection is seen to close. Both sessions have the
+        // same id, so ending the old one would release the leases of the new one.
         return sessions.remove(key(session.group, session.memberId, caller), session)
                 ? shares.endSession(member, disconnected, caller)
                 : CompletableFuture.completedFuture(null);

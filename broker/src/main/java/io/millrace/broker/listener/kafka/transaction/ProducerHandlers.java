@@ -38,6 +38,7 @@ final class ProducerHandlers {
     /** The same for the other three requests. */
     private static final int FENCED_VERSION = 2;
 
+    /** From this version, each transaction has its own epoch, so a late write cannot join the next one (KIP-890). */
     private static final int END_BUMPS_EPOCH_VERSION = 5;
 
     private final ProduceApi produce;
@@ -53,6 +54,8 @@ final class ProducerHandlers {
         if (id == null) {
             return initIdempotent(request);
         }
+        // A producer that recovers from an error sends its current id and epoch (KIP-360). A new instance sends
+        // neither.
         boolean hasPrevious = data.producerId() != RecordBatch.NO_PRODUCER_ID;
         if (hasPrevious != (data.producerEpoch() != RecordBatch.NO_PRODUCER_EPOCH)) {
             return CompletableFuture.completedFuture(noProducerId(Errors.INVALID_REQUEST));
@@ -106,6 +109,7 @@ final class ProducerHandlers {
                 });
     }
 
+    /** The API adds all partitions or none, so a valid partition must not report success if another was refused. */
     private static Errors partitionCode(NamedPartition partition, Map<NamedPartition, ApiError> refused) {
         ApiError error = refused.get(partition);
         if (error != null) {
