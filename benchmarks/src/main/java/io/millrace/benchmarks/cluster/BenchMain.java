@@ -3,6 +3,13 @@ package io.millrace.benchmarks.cluster;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import io.millrace.benchmarks.cluster.SystemUnderTest.ClusterKind;
+import io.millrace.benchmarks.machine.DiskProbe;
+import io.millrace.benchmarks.machine.Machine;
+import io.millrace.benchmarks.servers.KafkaCluster;
+import io.millrace.benchmarks.servers.MillraceCluster;
+import io.millrace.benchmarks.servers.NatsCluster;
+import io.millrace.benchmarks.servers.ProcessGroup;
+import io.millrace.benchmarks.servers.ServerCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,7 +63,7 @@ import picocli.CommandLine.Parameters;
             "  bin/bench --systems millrace,kafka --scenarios 1KiB-1p,latency --runs 5 --seconds 20",
             "  bin/bench reads --megabytes 200 --runs 2"
         })
-final class BenchMain implements Callable<Integer> {
+public final class BenchMain implements Callable<Integer> {
     private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
     /** Enough partitions for each server to lead some. */
     private static final int PARTITIONS_TO_WARM_UP = 12;
@@ -174,7 +181,7 @@ final class BenchMain implements Callable<Integer> {
     }
 
     /** Returns the constant whose {@code toString} matches the label. */
-    static <T> T named(T[] values, String label) {
+    public static <T> T named(T[] values, String label) {
         for (T value : values) {
             if (value.toString().equalsIgnoreCase(label)) {
                 return value;
@@ -312,7 +319,7 @@ final class BenchMain implements Callable<Integer> {
         }
     }
 
-    static void delete(Path all) {
+    public static void delete(Path all) {
         try (Stream<Path> files = Files.walk(all)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.deleteIfExists(file);
@@ -509,7 +516,7 @@ final class BenchMain implements Callable<Integer> {
         log("written to %s: table.md, results.json, latency.png", out);
     }
 
-    static void log(String format, Object... arguments) {
+    public static void log(String format, Object... arguments) {
         System.err.printf(Locale.ROOT, format + "%n", arguments);
     }
 }

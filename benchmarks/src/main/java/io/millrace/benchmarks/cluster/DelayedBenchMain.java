@@ -1,5 +1,8 @@
 package io.millrace.benchmarks.cluster;
 
+import io.millrace.benchmarks.machine.ProcessUsage;
+import io.millrace.benchmarks.servers.MillraceCluster;
+import io.millrace.benchmarks.servers.ServerCluster;
 import io.millrace.cli.load.Payloads;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;

@@ -1,6 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.benchmarks.servers.BenchUser;
 import io.millrace.client.common.Transport;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;

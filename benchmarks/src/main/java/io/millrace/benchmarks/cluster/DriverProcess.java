@@ -1,6 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.benchmarks.servers.ProcessGroup;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.Writer;

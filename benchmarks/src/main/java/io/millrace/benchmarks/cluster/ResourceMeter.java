@@ -1,5 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
+import io.millrace.benchmarks.machine.ProcessUsage;
 import io.millrace.cli.load.LoadGenerator;
 import java.util.List;
 

@@ -1,7 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
 /** The systems that can be benchmarked. */
-enum SystemUnderTest {
+public enum SystemUnderTest {
     MILLRACE(
             "millrace",
             ClusterKind.MILLRACE,
@@ -49,7 +49,7 @@ enum SystemUnderTest {
         return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED && this != NATS_FLUSHED;
     }
 
-    boolean usesKafkaClient() {
+    public boolean usesKafkaClient() {
         return this == MILLRACE_KAFKA || servers == ClusterKind.KAFKA;
     }
 

@@ -1,11 +1,11 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.servers;
 
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
 /** A cluster of three servers of one kind, each in its own process on loopback, and their data on disk. */
-interface ServerCluster extends AutoCloseable {
+public interface ServerCluster extends AutoCloseable {
     int COUNT = 3;
 
     /** The number of ports reserved for each cluster. */

@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.machine;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -12,7 +12,7 @@ import java.util.Random;
  * A measurement of a disk's durable write throughput. Three replicas that share the disk and fsync can reach at most
  * about a third of it.
  */
-final class DiskProbe {
+public final class DiskProbe {
     private static final int CHUNK_BYTES = 1024 * 1024;
     private static final Duration DURATION = Duration.ofSeconds(2);
 
@@ -22,7 +22,7 @@ final class DiskProbe {
      * Appends to a file in the directory with an fsync after each MiB, and returns the rate in millions of bytes per
      * second.
      */
-    static long megabytesPerSecond(Path directory) throws IOException {
+    public static long megabytesPerSecond(Path directory) throws IOException {
         byte[] noise = new byte[CHUNK_BYTES];
         new Random(0).nextBytes(noise);
         ByteBuffer chunk = ByteBuffer.allocateDirect(CHUNK_BYTES).put(noise);

@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.machine;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -13,8 +13,8 @@ import java.util.List;
  * @param rssBytes the current resident memory; shared pages count once for each process
  * @param readBytes the bytes read from disk since they started
  */
-record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
-    static final ProcessUsage NONE = new ProcessUsage(0, 0, 0);
+public record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
+    public static final ProcessUsage NONE = new ProcessUsage(0, 0, 0);
 
     /** USER_HZ, which is 100 on all current Linux systems (proc(5)). */
     private static final double TICKS_PER_SECOND = 100;
@@ -26,7 +26,7 @@ record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
     private static final String READ_BYTES = "read_bytes:";
 
     /** Returns the total usage of the processes. Fails if one of them has exited. */
-    static ProcessUsage of(List<Long> pids) {
+    public static ProcessUsage of(List<Long> pids) {
         ProcessUsage sum = NONE;
         for (long pid : pids) {
             try {

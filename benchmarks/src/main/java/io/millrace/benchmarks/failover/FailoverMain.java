@@ -1,13 +1,16 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.failover;
 
 import static io.millrace.benchmarks.cluster.BenchMain.log;
-import static io.millrace.benchmarks.cluster.FailoverLoad.now;
 import static io.millrace.benchmarks.cluster.SystemUnderTest.KAFKA;
 import static io.millrace.benchmarks.cluster.SystemUnderTest.MILLRACE;
 import static io.millrace.benchmarks.cluster.SystemUnderTest.MILLRACE_KAFKA;
+import static io.millrace.benchmarks.failover.FailoverLoad.now;
 import static java.util.Objects.requireNonNull;
 
-import io.millrace.benchmarks.cluster.FailoverLoad.Operation;
+import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.benchmarks.cluster.SystemUnderTest;
+import io.millrace.benchmarks.failover.FailoverLoad.Operation;
+import io.millrace.benchmarks.servers.KafkaCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalTime;

@@ -1,5 +1,6 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.failover;
 
+import io.millrace.benchmarks.servers.ProcessGroup;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

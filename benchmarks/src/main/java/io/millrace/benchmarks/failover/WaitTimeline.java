@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.failover;
 
 import java.util.ArrayList;
 import java.util.List;

@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.servers;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.Credentials;
@@ -16,12 +16,12 @@ import java.util.Map;
 import java.util.UUID;
 
 /** The user that runs the load on a secure quickstart. It is not a super user, so each request is checked against ACLs. */
-final class BenchUser {
+public final class BenchUser {
     private static final String NAME = "bench";
 
     private final Path files;
 
-    BenchUser(Path quickstartDirectory) {
+    public BenchUser(Path quickstartDirectory) {
         this.files = quickstartDirectory.resolve("security");
     }
 
@@ -46,11 +46,11 @@ final class BenchUser {
         }
     }
 
-    MillraceClient.Builder client(String bootstrap) throws IOException {
+    public MillraceClient.Builder client(String bootstrap) throws IOException {
         return client(bootstrap, NAME);
     }
 
-    MillraceClient.Builder client(String bootstrap, String user) throws IOException {
+    public MillraceClient.Builder client(String bootstrap, String user) throws IOException {
         return MillraceClient.builder()
                 .bootstrap(bootstrap)
                 .tls(TlsSettings.trusting(files.resolve("ca.pem")))
@@ -59,7 +59,7 @@ final class BenchUser {
     }
 
     /** Returns the settings with which Kafka's client connects as the given user. */
-    Map<String, String> kafkaSettings(String user) throws IOException {
+    public Map<String, String> kafkaSettings(String user) throws IOException {
         String login =
                 "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"%s\" password=\"%s\";"
                         .formatted(user, Files.readString(passwordFile(user)).strip());

@@ -1,8 +1,8 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.benchmarks.cluster.WaitTimeline.Outage;
+import io.millrace.benchmarks.failover.WaitTimeline.Outage;
 import org.junit.jupiter.api.Test;
 
 class WaitTimelineTest {

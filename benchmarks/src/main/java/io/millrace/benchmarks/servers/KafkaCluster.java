@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.servers;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  * A Kafka cluster from the jars on Maven Central, in KRaft mode. Each of the three servers is both broker and
  * controller.
  */
-final class KafkaCluster implements ServerCluster {
+public final class KafkaCluster implements ServerCluster {
     /** The JVM flags of Kafka's start script. */
     private static final List<String> JVM_FLAGS = List.of(
             "-Xms1g",
@@ -44,7 +44,7 @@ final class KafkaCluster implements ServerCluster {
      * @param version the Kafka version
      * @param home Millrace's directory, under which Maven stores the server jars
      */
-    KafkaCluster(String version, Path home, Path directory, int basePort) {
+    public KafkaCluster(String version, Path home, Path directory, int basePort) {
         this.version = version;
         this.home = home;
         this.jars = home.resolve("benchmarks/target/kafka-" + version);
@@ -98,7 +98,7 @@ final class KafkaCluster implements ServerCluster {
     }
 
     /** Formats the storage of one of the servers on these hosts, and returns the command that starts it. */
-    ProcessBuilder format(int id, List<String> hosts) throws IOException {
+    public ProcessBuilder format(int id, List<String> hosts) throws IOException {
         Path settings = directory.resolve("server-" + id + ".properties");
         Files.writeString(settings, settings(id, hosts));
         ProcessGroup.run(

@@ -1,6 +1,6 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.failover;
 
-import io.millrace.benchmarks.cluster.WaitTimeline.Outage;
+import io.millrace.benchmarks.failover.WaitTimeline.Outage;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.consumer.ConsumerSettings;

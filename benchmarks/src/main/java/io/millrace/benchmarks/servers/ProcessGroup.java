@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.servers;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** A set of child processes that are stopped together. */
-final class ProcessGroup implements AutoCloseable {
+public final class ProcessGroup implements AutoCloseable {
     private static final long STOP_SECONDS = 20;
     private static final long COMMAND_SECONDS = 600;
     private static final int ERROR_TAIL_LINES = 10;
@@ -18,7 +18,7 @@ final class ProcessGroup implements AutoCloseable {
     private final List<Process> started = new ArrayList<>();
 
     /** Starts a process whose output is appended to a file. */
-    synchronized Process start(ProcessBuilder builder, Path output) throws IOException {
+    public synchronized Process start(ProcessBuilder builder, Path output) throws IOException {
         Process process = builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
                 .start();
@@ -26,7 +26,7 @@ final class ProcessGroup implements AutoCloseable {
         return process;
     }
 
-    synchronized List<Long> pids() {
+    public synchronized List<Long> pids() {
         return started.stream().map(Process::pid).toList();
     }
 
@@ -39,7 +39,7 @@ final class ProcessGroup implements AutoCloseable {
     }
 
     /** Waits for a process to exit, and kills it after the timeout. */
-    static void awaitExit(Process process, long seconds) {
+    public static void awaitExit(Process process, long seconds) {
         boolean exited = false;
         try {
             exited = process.waitFor(seconds, TimeUnit.SECONDS);
@@ -56,7 +56,7 @@ final class ProcessGroup implements AutoCloseable {
      *
      * @param signal the signal's name without the SIG prefix
      */
-    static void signal(String signal, List<Long> pids) throws IOException {
+    public static void signal(String signal, List<Long> pids) throws IOException {
         List<String> command = new ArrayList<>(List.of("kill", "-" + signal));
         pids.forEach(pid -> command.add(pid.toString()));
         awaitExit(new ProcessBuilder(command).start(), STOP_SECONDS);
@@ -67,7 +67,7 @@ final class ProcessGroup implements AutoCloseable {
      *
      * @throws IOException with the last lines of output, if the exit code is not 0
      */
-    static void run(ProcessBuilder builder, Path output) throws IOException {
+    public static void run(ProcessBuilder builder, Path output) throws IOException {
         Process process = builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
                 .start();

@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.servers;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
  * The three brokers of the quickstart, with its settings for brokers that share a machine
  * ({@code bin/lib/quickstart.sh}).
  */
-final class MillraceCluster implements ServerCluster {
+public final class MillraceCluster implements ServerCluster {
     private final Path home;
     private final Path directory;
     private final int basePort;
@@ -25,7 +25,7 @@ final class MillraceCluster implements ServerCluster {
      *
      * @param home the directory of a built Millrace
      */
-    MillraceCluster(Path home, Path directory, int basePort, boolean secure) {
+    public MillraceCluster(Path home, Path directory, int basePort, boolean secure) {
         this.home = home;
         this.directory = directory;
         this.basePort = basePort;

@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.machine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

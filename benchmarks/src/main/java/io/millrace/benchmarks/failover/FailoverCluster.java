@@ -1,7 +1,11 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.failover;
 
 import static java.util.Objects.requireNonNull;
 
+import io.millrace.benchmarks.cluster.BenchMain;
+import io.millrace.benchmarks.servers.BenchUser;
+import io.millrace.benchmarks.servers.KafkaCluster;
+import io.millrace.benchmarks.servers.ProcessGroup;
 import io.millrace.client.MillraceClient;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.servers;
 
 import java.io.File;
 import java.io.IOException;
@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** A JetStream cluster of the locally installed {@code nats-server}. */
-final class NatsCluster implements ServerCluster {
+public final class NatsCluster implements ServerCluster {
     private final boolean flushed;
     private final Path directory;
     private final int basePort;
@@ -20,7 +20,7 @@ final class NatsCluster implements ServerCluster {
      *
      * @param flushed whether each record is flushed to disk; requires version 2.10 or later
      */
-    NatsCluster(boolean flushed, Path directory, int basePort) {
+    public NatsCluster(boolean flushed, Path directory, int basePort) {
         this.flushed = flushed;
         this.directory = directory;
         this.basePort = basePort;

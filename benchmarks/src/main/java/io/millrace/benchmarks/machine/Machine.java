@@ -1,4 +1,4 @@
-package io.millrace.benchmarks.cluster;
+package io.millrace.benchmarks.machine;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,7 +12,7 @@ import java.time.temporal.ChronoUnit;
  * @param loadAverage the 1, 5 and 15 minute load averages before the servers were started, which show other activity
  * @param diskMegabytesPerSecond the result of {@link DiskProbe} before the servers were started
  */
-record Machine(
+public record Machine(
         String date,
         int processors,
         String memory,
@@ -25,7 +25,7 @@ record Machine(
      *
      * @param directory where the servers will keep their data
      */
-    static Machine current(Path directory) throws IOException {
+    public static Machine current(Path directory) throws IOException {
         return new Machine(
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
                 Runtime.getRuntime().availableProcessors(),
@@ -37,7 +37,7 @@ record Machine(
     }
 
     /** Returns the current load average, or an empty string if it is unavailable. */
-    static String loadAverageNow() {
+    public static String loadAverageNow() {
         String[] fields = firstLine("/proc/loadavg").split(" ", -1);
         return fields.length < 3 ? "" : fields[0] + " " + fields[1] + " " + fields[2];
     }
