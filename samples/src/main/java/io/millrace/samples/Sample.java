@@ -16,10 +16,10 @@ import java.util.Objects;
 import java.util.function.Consumer;
 
 /** Helpers shared by all samples. */
-final class Sample {
+public final class Sample {
     private Sample() {}
 
-    static void run(String[] args, Consumer<MillraceClient> sample) {
+    public static void run(String[] args, Consumer<MillraceClient> sample) {
         try (MillraceClient client =
                 MillraceClient.builder().bootstrap(bootstrap(args)).build()) {
             sample.accept(client);
@@ -35,7 +35,7 @@ final class Sample {
     }
 
     /** Creates the topic unless it exists. Records from earlier runs are kept. */
-    static void createTopic(MillraceClient client, String name, int partitions) {
+    public static void createTopic(MillraceClient client, String name, int partitions) {
         try {
             client.admin().createTopic(name, partitions, Admin.REPLICATION_FACTOR_DEFAULT);
         } catch (MillraceException e) {
@@ -46,7 +46,7 @@ final class Sample {
     }
 
     /** Sends the records and waits until all are acknowledged. */
-    static void write(MillraceClient client, List<ProducerRecord> records) {
+    public static void write(MillraceClient client, List<ProducerRecord> records) {
         try (Producer producer = client.newProducer()) {
             producer.sendBatch(records)
                     .join()
@@ -59,7 +59,7 @@ final class Sample {
     }
 
     /** Reads partition 0 from an offset, and waits until it has at least that many values. */
-    static List<String> readValues(MillraceClient client, String topic, long offset, int count) {
+    public static List<String> readValues(MillraceClient client, String topic, long offset, int count) {
         List<String> values = new ArrayList<>();
         try (var consumer = client.newConsumer()) {
             TopicPartition partition = new TopicPartition(topic, 0);
@@ -75,7 +75,7 @@ final class Sample {
     }
 
     /** Throws if the condition is false, which ends the sample with exit status 1. */
-    static void require(boolean condition, String description) {
+    public static void require(boolean condition, String description) {
         if (!condition) {
             throw new IllegalStateException("check failed: " + description);
         }

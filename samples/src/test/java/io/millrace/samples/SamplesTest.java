@@ -2,6 +2,7 @@ package io.millrace.samples;
 
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
+import java.io.File;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.nio.file.Files;
@@ -22,8 +23,10 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("slow")
 class SamplesTest {
     static List<String> samples() throws IOException {
-        try (Stream<Path> sources = Files.list(Path.of("src/main/java/io/millrace/samples"))) {
-            return sources.map(source -> source.getFileName().toString().replace(".java", ""))
+        Path root = Path.of("src/main/java/io/millrace/samples");
+        try (Stream<Path> sources = Files.walk(root)) {
+            return sources.map(source -> root.relativize(source).toString())
+                    .map(file -> file.replace(".java", "").replace(File.separatorChar, '.'))
                     .filter(name -> name.matches(".+Sample") && !name.equals("SecuritySample"))
                     .sorted()
                     .toList();

@@ -1,4 +1,4 @@
-package io.millrace.samples;
+package io.millrace.samples.streams;
 
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
@@ -12,6 +12,7 @@ import io.millrace.connectors.Control;
 import io.millrace.connectors.SourceSettings;
 import io.millrace.connectors.Subscription;
 import io.millrace.protocol.TopicPartition;
+import io.millrace.samples.Sample;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionStage;

@@ -1,4 +1,4 @@
-package io.millrace.samples;
+package io.millrace.samples.streams;
 
 import akka.actor.typed.ActorSystem;
 import akka.stream.RestartSettings;
@@ -17,6 +17,7 @@ import io.millrace.connectors.processing.Topology;
 import io.millrace.connectors.processing.TumblingWindows;
 import io.millrace.connectors.processing.Windowed;
 import io.millrace.protocol.Bytes;
+import io.millrace.samples.Sample;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

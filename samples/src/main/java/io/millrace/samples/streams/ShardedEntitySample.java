@@ -1,4 +1,4 @@
-package io.millrace.samples;
+package io.millrace.samples.streams;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -19,6 +19,7 @@ import io.millrace.connectors.DrainingControl;
 import io.millrace.connectors.SourceSettings;
 import io.millrace.connectors.Subscription;
 import io.millrace.protocol.Bytes;
+import io.millrace.samples.Sample;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

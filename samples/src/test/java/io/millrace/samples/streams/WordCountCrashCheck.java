@@ -1,4 +1,4 @@
-package io.millrace.samples;
+package io.millrace.samples.streams;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
@@ -6,6 +6,7 @@ import io.millrace.client.consumer.IsolationLevel;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
+import io.millrace.samples.Sample;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package io.millrace.samples;
+package io.millrace.samples.streams;
 
 import akka.actor.typed.ActorSystem;
 import akka.stream.javadsl.Sink;
@@ -11,6 +11,7 @@ import io.millrace.connectors.Transactional;
 import io.millrace.connectors.processing.Topology;
 import io.millrace.connectors.processing.TumblingWindows;
 import io.millrace.protocol.Bytes;
+import io.millrace.samples.Sample;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
