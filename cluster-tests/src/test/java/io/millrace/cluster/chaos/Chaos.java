@@ -2,8 +2,10 @@ package io.millrace.cluster.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.cluster.ProcessCluster;
-import io.millrace.cluster.chaos.Availability.Outage;
-import io.millrace.cluster.chaos.Gaps.Gap;
+import io.millrace.cluster.chaos.audit.Audit;
+import io.millrace.cluster.chaos.audit.Availability;
+import io.millrace.cluster.chaos.audit.Availability.Outage;
+import io.millrace.cluster.chaos.audit.Gaps.Gap;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

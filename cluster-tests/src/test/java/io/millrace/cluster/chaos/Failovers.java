@@ -2,6 +2,7 @@ package io.millrace.cluster.chaos;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.chaos.audit.Audit;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

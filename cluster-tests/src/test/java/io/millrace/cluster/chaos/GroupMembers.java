@@ -1,7 +1,9 @@
 package io.millrace.cluster.chaos;
 
 import io.millrace.cluster.ProcessCluster;
-import io.millrace.cluster.chaos.GroupAudit.Event;
+import io.millrace.cluster.chaos.audit.GroupAudit;
+import io.millrace.cluster.chaos.audit.GroupAudit.Event;
+import io.millrace.cluster.chaos.audit.SentRecords;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

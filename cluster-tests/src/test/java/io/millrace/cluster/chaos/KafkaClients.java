@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.client.MillraceClient;
 import io.millrace.cluster.ProcessCluster;
+import io.millrace.cluster.chaos.audit.KafkaAudit;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

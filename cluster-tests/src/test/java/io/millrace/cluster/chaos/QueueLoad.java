@@ -11,9 +11,10 @@ import io.millrace.client.queue.QueueMessage;
 import io.millrace.client.queue.QueueSettings;
 import io.millrace.client.scheduler.ScheduledMessage;
 import io.millrace.cluster.ProcessCluster;
-import io.millrace.cluster.chaos.QueueAudit.Arrival;
-import io.millrace.cluster.chaos.QueueAudit.Delivery;
-import io.millrace.cluster.chaos.QueueAudit.Job;
+import io.millrace.cluster.chaos.audit.QueueAudit;
+import io.millrace.cluster.chaos.audit.QueueAudit.Arrival;
+import io.millrace.cluster.chaos.audit.QueueAudit.Delivery;
+import io.millrace.cluster.chaos.audit.QueueAudit.Job;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import java.nio.file.Path;
@@ -42,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * second job. Delayed messages go to another topic, and some are cancelled just when they are due. All clients are
  * threads of this process, so that {@link QueueAudit} can compare the times of their events.
  */
-final class QueueLoad implements AutoCloseable {
+public final class QueueLoad implements AutoCloseable {
     /** The name of the group and of the route, and the prefix of all topics. */
     static final String NAME = "queues";
 

@@ -19,6 +19,8 @@
  * Failovers       a separate mode that repeatedly kills the leader
  * </pre>
  *
+ * <p>The audits, {@code Gaps} and {@code Availability} are in the package {@code audit}.
+ *
  * <p>The verdict depends only on the data that was read back. It depends on timing only with {@code --max-gap},
  * because the machine may be busy.
  */

@@ -1,6 +1,6 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
-import io.millrace.cluster.chaos.Gaps.Gap;
+import io.millrace.cluster.chaos.audit.Gaps.Gap;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -16,9 +16,9 @@ import java.util.function.BiPredicate;
  * link between its brokers is cut in either direction. Every broker must have a replica of every partition. The caller
  * passes in all times. Not thread-safe.
  */
-final class Availability {
+public final class Availability {
     /** The part of a partition's gap during which there always was a connected majority, not always the same one. */
-    record Outage(int partition, Gap gap) {}
+    public record Outage(int partition, Gap gap) {}
 
     private final int majority;
     /** The times at which a connected majority appeared (true) or disappeared (false). */
@@ -26,12 +26,12 @@ final class Availability {
 
     private boolean hasMajority;
 
-    Availability(int brokers) {
+    public Availability(int brokers) {
         this.majority = brokers / 2 + 1;
     }
 
     /** Records the state of the cluster from this time on. Times must not decrease. */
-    void observe(long nowNanos, Set<Integer> running, BiPredicate<Integer, Integer> isCut) {
+    public void observe(long nowNanos, Set<Integer> running, BiPredicate<Integer, Integer> isCut) {
         if (hasMajority != hasConnected(majority, List.copyOf(running), isCut)) {
             hasMajority = !hasMajority;
             changes.put(nowNanos, hasMajority);
@@ -52,7 +52,7 @@ final class Availability {
     }
 
     /** Returns the outages within the gaps of each partition, longest first. */
-    List<Outage> outages(Map<Integer, List<Gap>> gapsByPartition) {
+    public List<Outage> outages(Map<Integer, List<Gap>> gapsByPartition) {
         List<Outage> outages = new ArrayList<>();
         gapsByPartition.forEach((partition, gaps) ->
                 gaps.forEach(gap -> withMajority(gap).forEach(part -> outages.add(new Outage(partition, part)))));
@@ -61,7 +61,7 @@ final class Availability {
     }
 
     /** Returns the parts of a period that had a connected majority. */
-    List<Gap> withMajority(Gap period) {
+    public List<Gap> withMajority(Gap period) {
         List<Gap> parts = new ArrayList<>();
         changes.forEach((from, appeared) -> {
             long until = Objects.requireNonNullElse(changes.higherKey(from), Long.MAX_VALUE);
@@ -73,7 +73,7 @@ final class Availability {
     }
 
     /** Returns the time during which at least one partition had an outage. */
-    static double totalMillis(List<Outage> outages) {
+    public static double totalMillis(List<Outage> outages) {
         long totalNanos = 0;
         long countedUntil = Long.MIN_VALUE;
         for (Gap gap : outages.stream()

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.ArrayList;
@@ -11,7 +11,7 @@ import java.util.TreeMap;
  * The comparison of the events that a {@code VerifiableProducer} and a {@code VerifiableConsumer} have printed. The
  * producer's values are increasing numbers. The consumer is the only member of its group, and has read from offset 0.
  */
-final class KafkaAudit {
+public final class KafkaAudit {
     private record Position(int partition, long offset) implements Comparable<Position> {
         static Position of(JsonNode event) {
             return new Position(
@@ -33,7 +33,7 @@ final class KafkaAudit {
     private KafkaAudit() {}
 
     /** Returns a description of each record that was lost, duplicated, reordered or delivered after its commit. */
-    static List<String> problems(List<JsonNode> producer, List<JsonNode> consumer) {
+    public static List<String> problems(List<JsonNode> producer, List<JsonNode> consumer) {
         KafkaAudit audit = new KafkaAudit();
         consumer.forEach(audit::onConsumerEvent);
         audit.checkOrder();
@@ -41,7 +41,7 @@ final class KafkaAudit {
         return audit.problems;
     }
 
-    static List<JsonNode> named(String name, List<JsonNode> events) {
+    public static List<JsonNode> named(String name, List<JsonNode> events) {
         return events.stream()
                 .filter(event -> event.path("name").asText().equals(name))
                 .toList();

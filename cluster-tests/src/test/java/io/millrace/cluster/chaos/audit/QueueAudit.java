@@ -1,5 +1,6 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
+import io.millrace.cluster.chaos.QueueLoad;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -11,9 +12,9 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /** The checks of {@link QueueLoad}. Each method returns a description of every violation. */
-final class QueueAudit {
+public final class QueueAudit {
     /** A record of the work queue, or a copy of one. */
-    record Job(String key, long id) {}
+    public record Job(String key, long id) {}
 
     /**
      * One delivery of a job. The times come from a counter that all consumers share.
@@ -21,15 +22,15 @@ final class QueueAudit {
      * @param settledAt the time just before the consumer acknowledged, released or rejected the job
      * @param confirmed whether the broker confirmed that. Otherwise the lease may have expired before the job arrived.
      */
-    record Delivery(long id, long receivedAt, long settledAt, boolean acknowledged, boolean confirmed) {}
+    public record Delivery(long id, long receivedAt, long settledAt, boolean acknowledged, boolean confirmed) {}
 
     /** A delayed message, and the time at which a reader received it. */
-    record Arrival(long id, long dueMillis, long readMillis) {}
+    public record Arrival(long id, long dueMillis, long readMillis) {}
 
     private QueueAudit() {}
 
     /** Checks a share group with key order. The jobs of each key must be in offset order. */
-    static List<String> shareProblems(List<Job> jobs, Collection<Delivery> deliveries, List<Job> deadLetters) {
+    public static List<String> shareProblems(List<Job> jobs, Collection<Delivery> deliveries, List<Job> deadLetters) {
         List<String> problems = new ArrayList<>();
         Set<Job> dead = new HashSet<>();
         for (Job job : deadLetters) {
@@ -66,7 +67,7 @@ final class QueueAudit {
     }
 
     /** Checks delayed messages. One whose request had an unknown outcome is in neither set, and may arrive once. */
-    static List<String> delayProblems(Set<Long> expected, Set<Long> cancelled, Collection<Arrival> arrivals) {
+    public static List<String> delayProblems(Set<Long> expected, Set<Long> cancelled, Collection<Arrival> arrivals) {
         List<String> problems = new ArrayList<>();
         Set<Long> seen = new HashSet<>();
         for (Arrival arrival : arrivals) {
@@ -85,7 +86,7 @@ final class QueueAudit {
     }
 
     /** Checks that a route has copied exactly the matching jobs, in the order of each key. */
-    static List<String> routeProblems(List<Job> matching, List<Job> routed) {
+    public static List<String> routeProblems(List<Job> matching, List<Job> routed) {
         Set<String> keys = new TreeSet<>();
         List.of(matching, routed).forEach(jobs -> jobs.forEach(job -> keys.add(job.key())));
         return keys.stream()

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.Map;
 
 /** The comparison of the requested transfers with the ledger, which holds a debit and a credit for each of them. */
-final class TransferAudit {
+public final class TransferAudit {
     /** A request to move an amount between two accounts. */
-    record Transfer(long id, int from, int to, long amount) {
-        static Transfer parse(String text) {
+    public record Transfer(long id, int from, int to, long amount) {
+        public static Transfer parse(String text) {
             String[] fields = text.split(" ", -1);
             return new Transfer(
                     Long.parseLong(fields[0]),
@@ -18,30 +18,30 @@ final class TransferAudit {
                     Long.parseLong(fields[3]));
         }
 
-        String text() {
+        public String text() {
             return id + " " + from + " " + to + " " + amount;
         }
 
         /** Returns the debit and the credit. */
-        List<Entry> entries() {
+        public List<Entry> entries() {
             return List.of(new Entry(id, from, -amount), new Entry(id, to, amount));
         }
     }
 
     /** A change to the balance of one account. */
-    record Entry(long transfer, int account, long change) {
-        static Entry parse(String text) {
+    public record Entry(long transfer, int account, long change) {
+        public static Entry parse(String text) {
             String[] fields = text.split(" ", -1);
             return new Entry(Long.parseLong(fields[0]), Integer.parseInt(fields[1]), Long.parseLong(fields[2]));
         }
 
-        String text() {
+        public String text() {
             return transfer + " " + account + " " + change;
         }
     }
 
     /** A record that a reader has received. */
-    record Read(int partition, long offset, String value) {}
+    public record Read(int partition, long offset, String value) {}
 
     private TransferAudit() {}
 
@@ -51,7 +51,7 @@ final class TransferAudit {
      * @param ledger the committed records of the ledger, read after the run
      * @param live the records of the ledger that a read_committed reader received during the run
      */
-    static List<String> problems(List<Transfer> requested, List<Read> ledger, List<Read> live) {
+    public static List<String> problems(List<Transfer> requested, List<Read> ledger, List<Read> live) {
         List<String> problems = new ArrayList<>();
         List<Entry> entries =
                 ledger.stream().map(read -> Entry.parse(read.value())).toList();
@@ -69,7 +69,7 @@ final class TransferAudit {
     }
 
     /** Returns a description of the first difference between the values of a partition and those of its copy. */
-    static List<String> copyProblems(List<String> original, List<String> copy) {
+    public static List<String> copyProblems(List<String> original, List<String> copy) {
         for (int i = 0; i < Math.min(original.size(), copy.size()); i++) {
             if (!original.get(i).equals(copy.get(i))) {
                 return List.of("record " + i + " of the copy is '" + copy.get(i) + "', not '" + original.get(i) + "'");

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * Compares all records of a partition with what its producer sent. Each partition has one producer that sends
  * sequentially, so the expected order is a single list.
  */
-final class Audit {
+public final class Audit {
     private static final int EXAMPLES_MAX = 10;
 
     private final SentRecords sent;
@@ -22,7 +22,7 @@ final class Audit {
     private int records;
     private int changed;
 
-    Audit(SentRecords sent) {
+    public Audit(SentRecords sent) {
         this.sent = sent;
     }
 
@@ -34,7 +34,7 @@ final class Audit {
      *     a value themselves
      * @param problems example descriptions; empty if there are no problems
      */
-    record Findings(
+    public record Findings(
             int records,
             int unacknowledged,
             int duplicates,
@@ -42,13 +42,13 @@ final class Audit {
             int changed,
             int reordered,
             List<String> problems) {
-        boolean isOk() {
+        public boolean isOk() {
             return lost == 0 && duplicates == 0 && changed == 0 && reordered == 0 && problems.isEmpty();
         }
     }
 
     /** Checks the next record. */
-    void read(long offset, @Nullable Bytes value) {
+    public void read(long offset, @Nullable Bytes value) {
         if (offset != nextOffset) {
             problem("offset " + offset + " follows " + (nextOffset - 1));
         }
@@ -66,7 +66,7 @@ final class Audit {
         }
     }
 
-    Findings finish() {
+    public Findings finish() {
         int lost = 0;
         int reordered = 0;
         long last = -1;

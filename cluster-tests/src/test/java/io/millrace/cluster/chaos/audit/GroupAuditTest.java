@@ -1,10 +1,10 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.cluster.chaos.GroupAudit.Event;
-import io.millrace.cluster.chaos.GroupAudit.Findings;
-import io.millrace.cluster.chaos.GroupAudit.Kind;
+import io.millrace.cluster.chaos.audit.GroupAudit.Event;
+import io.millrace.cluster.chaos.audit.GroupAudit.Findings;
+import io.millrace.cluster.chaos.audit.GroupAudit.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -1,9 +1,9 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.cluster.chaos.TransferAudit.Read;
-import io.millrace.cluster.chaos.TransferAudit.Transfer;
+import io.millrace.cluster.chaos.audit.TransferAudit.Read;
+import io.millrace.cluster.chaos.audit.TransferAudit.Transfer;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

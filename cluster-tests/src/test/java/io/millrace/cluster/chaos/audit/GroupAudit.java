@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -12,11 +12,11 @@ import java.util.OptionalLong;
  * Compares the event logs of a group's members with what the producers sent. All members run on one machine, so its
  * monotonic clock orders their events.
  */
-final class GroupAudit {
+public final class GroupAudit {
     private static final int EXAMPLES_MAX = 10;
 
     /** The type of an event. */
-    enum Kind {
+    public enum Kind {
         /** The partition was assigned to the member. */
         ASSIGNED,
         /** The member received a record. The event is logged before any further processing. */
@@ -30,14 +30,14 @@ final class GroupAudit {
     }
 
     /** One line of a member's event log. */
-    record Event(Kind kind, long nanos, int partition, long offset, long number) {
-        static final long NONE = -1;
+    public record Event(Kind kind, long nanos, int partition, long offset, long number) {
+        public static final long NONE = -1;
 
-        String line() {
+        public String line() {
             return kind + " " + nanos + " " + partition + " " + offset + " " + number;
         }
 
-        static Event parse(String line) {
+        public static Event parse(String line) {
             String[] parts = line.split(" ", -1);
             return new Event(
                     Kind.valueOf(parts[0]),
@@ -62,7 +62,7 @@ final class GroupAudit {
      * @param lost the number of partitions that were not
      * @param problems example descriptions; empty if there are no problems
      */
-    record Findings(
+    public record Findings(
             int handled,
             int redelivered,
             int missed,
@@ -73,7 +73,7 @@ final class GroupAudit {
             int released,
             int lost,
             List<String> problems) {
-        boolean isOk() {
+        public boolean isOk() {
             return missed == 0 && changed == 0 && outOfOrder == 0 && redeliveredAfterCommit == 0;
         }
     }
@@ -96,7 +96,7 @@ final class GroupAudit {
      * @param sent the sent records by partition
      * @param members the events of each process, in order
      */
-    static Findings of(List<SentRecords> sent, List<List<Event>> members) {
+    public static Findings of(List<SentRecords> sent, List<List<Event>> members) {
         GroupAudit audit = new GroupAudit(sent);
         members.forEach(audit::checkMember);
         List<Event> all = members.stream()
@@ -118,7 +118,7 @@ final class GroupAudit {
     }
 
     /** Returns the number of acknowledged records that have not been handled yet. */
-    static int missing(List<SentRecords> sent, List<List<Event>> members) {
+    public static int missing(List<SentRecords> sent, List<List<Event>> members) {
         GroupAudit audit = new GroupAudit(sent);
         members.forEach(audit::checkMember);
         return audit.missed();

@@ -1,10 +1,10 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.cluster.chaos.QueueAudit.Arrival;
-import io.millrace.cluster.chaos.QueueAudit.Delivery;
-import io.millrace.cluster.chaos.QueueAudit.Job;
+import io.millrace.cluster.chaos.audit.QueueAudit.Arrival;
+import io.millrace.cluster.chaos.audit.QueueAudit.Delivery;
+import io.millrace.cluster.chaos.audit.QueueAudit.Job;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;

@@ -1,4 +1,4 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import io.millrace.protocol.Bytes;
 import java.nio.ByteBuffer;
@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * The values that one producer sent, in order, and the offset at which each was acknowledged. Each value encodes its
  * producer and its number.
  */
-final class SentRecords {
+public final class SentRecords {
     static final int VALUE_BYTES = 1_024;
 
     private static final int HEADER_BYTES = 16;
@@ -21,12 +21,12 @@ final class SentRecords {
     private int count;
     private int acknowledged;
 
-    SentRecords(int producer) {
+    public SentRecords(int producer) {
         this.producer = producer;
     }
 
     /** Returns the next value to send. Its number is the value of {@link #count()} before this call. */
-    synchronized Bytes next() {
+    public synchronized Bytes next() {
         if (count == offsets.length) {
             offsets = Arrays.copyOf(offsets, count * 2);
         }
@@ -34,16 +34,16 @@ final class SentRecords {
         return valueOf(producer, count++);
     }
 
-    synchronized void acknowledged(int number, long offset) {
+    public synchronized void acknowledged(int number, long offset) {
         offsets[number] = offset;
         acknowledged++;
     }
 
-    synchronized int count() {
+    public synchronized int count() {
         return count;
     }
 
-    synchronized int acknowledged() {
+    public synchronized int acknowledged() {
         return acknowledged;
     }
 
@@ -53,13 +53,13 @@ final class SentRecords {
     }
 
     /** Returns the number of a value that this producer sent, or -1 if it does not exactly match one. */
-    int numberOf(@Nullable Bytes value) {
+    public int numberOf(@Nullable Bytes value) {
         int number = numberOf(producer, value);
         return number < count() ? number : -1;
     }
 
     /** Returns the number encoded in a value of the given producer, or -1 if the value is invalid. */
-    static int numberOf(int producer, @Nullable Bytes value) {
+    public static int numberOf(int producer, @Nullable Bytes value) {
         if (value == null || value.size() != VALUE_BYTES) {
             return -1;
         }

@@ -1,9 +1,9 @@
-package io.millrace.cluster.chaos;
+package io.millrace.cluster.chaos.audit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.cluster.chaos.Availability.Outage;
-import io.millrace.cluster.chaos.Gaps.Gap;
+import io.millrace.cluster.chaos.audit.Availability.Outage;
+import io.millrace.cluster.chaos.audit.Gaps.Gap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;

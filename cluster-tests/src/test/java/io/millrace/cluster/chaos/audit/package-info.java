@@ -1,0 +1,5 @@
+/** The checks that compare what a chaos run sent with what it read back, and that measure its availability. */
+@NullMarked
+package io.millrace.cluster.chaos.audit;
+
+import org.jspecify.annotations.NullMarked;
