@@ -71,6 +71,7 @@
     <assertj.version>3.27.7</assertj.version>
     <jqwik.version>1.9.3</jqwik.version>
     <jazzer.version>0.30.0</jazzer.version>
+    <jacoco.version>0.8.14</jacoco.version>
     <archunit.version>1.4.1</archunit.version>
     <!-- The source of kafka-messages, the client in tests, and the server that bin/bench starts. -->
     <kafka.version>4.2.2</kafka.version>
@@ -109,7 +110,7 @@
         <type>pom</type>
         <scope>import</scope>
       </dependency>
-      <!-- One grpc-java for client and Akka gRPC. 1.84 and later have no Linux code generator on Central. -->
+      <!-- One grpc-java for client and Akka gRPC. Its code generator must be on Central too. -->
       <dependency>
         <groupId>io.grpc</groupId>
         <artifactId>grpc-bom</artifactId>
@@ -868,14 +869,14 @@
       </build>
     </profile>
     <profile>
-      <!-- A coverage report without thresholds. Off by default, because it slows down simulations. -->
+      <!-- Records the coverage that .ci/coverage reports. Off by default, because it slows down simulations. -->
       <id>coverage</id>
       <build>
         <plugins>
           <plugin>
             <groupId>org.jacoco</groupId>
             <artifactId>jacoco-maven-plugin</artifactId>
-            <version>0.8.14</version>
+            <version>${jacoco.version}</version>
             <executions>
               <execution>
                 <id>agent</id>
@@ -886,17 +887,10 @@
                   <includes>
                     <include>io.millrace.*</include>
                   </includes>
-                </configuration>
-              </execution>
-              <execution>
-                <id>report</id>
-                <goals>
-                  <goal>report</goal>
-                </goals>
-                <configuration>
                   <excludes>
-                    <!-- Generated. -->
-                    <exclude>io/millrace/protocol/v1/**</exclude>
+                    <exclude>io.millrace.protocol.v1.*</exclude>
+                    <exclude>io.millrace.coordinator.format.*</exclude>
+                    <exclude>io.millrace.shaded.*</exclude>
                   </excludes>
                 </configuration>
               </execution>

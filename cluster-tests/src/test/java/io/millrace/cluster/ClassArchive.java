@@ -22,7 +22,8 @@ final class ClassArchive {
     static synchronized void makeIfMissing(Path home) throws IOException, InterruptedException {
         Path archive = home.resolve("target").resolve("broker.jsa");
         Path jar = home.resolve("broker").resolve("target").resolve("millrace-broker.jar");
-        if (checked || isNewer(archive, jar)) {
+        // A JVM with an agent cannot create an archive.
+        if (checked || ProcessCoverage.isEnabled() || isNewer(archive, jar)) {
             return;
         }
         checked = true; // also prevents recursion when the broker below starts

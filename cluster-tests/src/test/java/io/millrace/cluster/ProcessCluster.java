@@ -366,7 +366,8 @@ public final class ProcessCluster implements AutoCloseable {
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
         builder.environment().put("MILLRACE_BOOTSTRAP", String.join(",", addresses()));
-        builder.environment().put("MILLRACE_JAVA_OPTS", optimizing ? "" : FAST_STARTUP_OPTIONS);
+        builder.environment()
+                .put("MILLRACE_JAVA_OPTS", ProcessCoverage.addAgent(optimizing ? "" : FAST_STARTUP_OPTIONS));
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         return builder;
     }
@@ -616,6 +617,7 @@ public final class ProcessCluster implements AutoCloseable {
     /** Kills all processes that this cluster started, and no others. */
     @Override
     public void close() {
+        ProcessCoverage.save(processes);
         for (Process process : processes) {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
