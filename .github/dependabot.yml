@@ -1,0 +1,53 @@
+version: 2
+updates:
+  - package-ecosystem: maven
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      maven:
+        update-types: [minor, patch]
+    ignore:
+      # Later releases of Akka are not under the Apache License (decision 004).
+      - dependency-name: com.typesafe.akka:*
+      - dependency-name: com.lightbend.akka*
+      # Akka's artifacts are for Scala 2.13 and Jackson 2, and grpc-java needs protobuf 3.
+      - dependency-name: org.scala-lang:*
+        update-types: [version-update:semver-major]
+      - dependency-name: com.fasterxml.jackson*
+        update-types: [version-update:semver-major]
+      - dependency-name: com.networknt:json-schema-validator
+        update-types: [version-update:semver-major]
+      - dependency-name: com.google.protobuf:*
+        update-types: [version-update:semver-major]
+      # The last releases for protobuf 3.
+      - dependency-name: dev.cel:cel
+      - dependency-name: io.opentelemetry.proto:opentelemetry-proto
+      # This must be the version that Micrometer requires.
+      - dependency-name: io.prometheus:*
+      # Later releases do not run on JDK 17.
+      - dependency-name: com.google.errorprone:*
+      # jqwik, ArchUnit and Jazzer must share one JUnit platform.
+      - dependency-name: org.junit*
+        update-types: [version-update:semver-major]
+      # The broker and the mirror use Kafka's internals (decisions 046 and 058).
+      - dependency-name: org.apache.kafka:*
+      # ConsoleFiles names the same versions.
+      - dependency-name: org.webjars.npm:*
+      - dependency-name: org.mvnpm:*
+
+  - package-ecosystem: npm
+    directories: [/.ci/eslint, /cluster-tests/console, /cluster-tests/kafka, /samples/node]
+    schedule:
+      interval: monthly
+    groups:
+      npm:
+        patterns: ["*"]
+
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: monthly
+    groups:
+      actions:
+        patterns: ["*"]

@@ -1,0 +1,30 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: soak
+            command: ROTATION=1/1 .ci/run rotation slow
+          - name: ecosystem
+            command: ROTATION=1/1 .ci/run ecosystem
+          - name: chaos
+            command: bin/chaos --secure --seconds 1200 --rate 100 --consumers 3 --kafka --transactions --queues
+          - name: fuzz
+            command: .ci/fuzz 300
+    uses: ./.github/workflows/run.yml
+    with:
+      name: ${{ matrix.name }}
+      command: ${{ matrix.command }}
+      timeout-minutes: 180
