@@ -106,8 +106,8 @@ function Scheduled({ topic }) {
   const list = useLoad(() => get('topics', topic, 'scheduled'));
   return html`
     <${Card} title="Scheduled messages">${loaded(list, ({ messages, total }) => html`
-      ${total > messages.length &&
-        html`<p class="muted">The first ${messages.length} of ${plural(total, 'message')}.</p>`}
+      ${total > messages.length
+      && html`<p class="muted">The first ${messages.length} of ${plural(total, 'message')}.</p>`}
       <${Table} rows=${messages} id=${one => one.id}
         empty="No delayed or half messages wait for this topic." columns=${[
         ['Id', one => one.id],

@@ -5,7 +5,8 @@ import { badge, Card, Check, Empty, href, html, loaded, Page, Table, Warnings } 
 
 const DRAWN_MAX = 120;
 
-export const isInternal = topic => /^__(metadata|groups|transactions|shares|routes|scheduler(_payloads)?)$/.test(topic.name);
+export const isInternal = topic =>
+  /^__(metadata|groups|transactions|shares|routes|scheduler(_payloads)?)$/.test(topic.name);
 
 export function Topology({ status }) {
   const topics = useLoad(() => get('topics'), [], 1500);
@@ -75,7 +76,7 @@ function Broker({ id, client, alive, state, isController, replicas }) {
               aria-label="${topic}-${partition}, ${role}">${partition}</a>`)}
           </div>`)}
       </div>
-      ${drawn !== replicas &&
-        html`<p class="muted">${count(replicas.length - DRAWN_MAX)} more. Search for a topic.</p>`}
+      ${drawn !== replicas
+      && html`<p class="muted">${count(replicas.length - DRAWN_MAX)} more. Search for a topic.</p>`}
     <//>`;
 }
