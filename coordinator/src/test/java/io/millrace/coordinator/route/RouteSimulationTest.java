@@ -187,7 +187,7 @@ class RouteSimulationTest {
                     .isEqualTo(2L * RECORDS - expected.size());
         }
 
-        void start(Effect effect, Consumer<RouteCommand> report) {
+        void start(Effect effect, Consumer<? super RouteCommand> report) {
             if (effect instanceof RouteEffect.Step step) {
                 network.within(30, () -> perform(step, result -> report.accept(step.ended(result))));
             }

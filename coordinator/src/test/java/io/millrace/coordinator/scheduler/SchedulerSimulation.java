@@ -201,7 +201,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
 
     // Effects.
 
-    private void perform(Effect effect, Consumer<SchedulerCommand> report) {
+    private void perform(Effect effect, Consumer<? super SchedulerCommand> report) {
         if (effect instanceof SchedulerEffect.Truncate it) {
             payloads.headMap(it.offset(), bug == Bug.TRUNCATE_TOO_FAR).clear();
         } else if (effect instanceof SchedulerEffect.Copy it) {

@@ -260,7 +260,7 @@ final class ShareSimulation {
         });
     }
 
-    private void perform(Effect effect, Consumer<ShareCommand> done) {
+    private void perform(Effect effect, Consumer<? super ShareCommand> done) {
         if (effect instanceof ShareEffect.Scan scan) {
             long startMillis = network.nowMillis();
             network.<ShareCommand>callUntilDone(
@@ -271,10 +271,10 @@ final class ShareSimulation {
                             respond.accept(result);
                         }
                     },
-                    done);
+                    done::accept);
         } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
             write.messages().forEach(it -> historyOf(it.location()).failed = true);
-            network.<ShareCommand>callUntilDone(respond -> respond.accept(attempt(write)), done);
+            network.<ShareCommand>callUntilDone(respond -> respond.accept(attempt(write)), done::accept);
         }
     }
 
