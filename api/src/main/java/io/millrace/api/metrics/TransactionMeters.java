@@ -3,7 +3,7 @@ package io.millrace.api.metrics;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
-import io.millrace.coordinator.transaction.state.TransactionOutcome;
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
@@ -12,30 +12,29 @@ import java.util.function.LongSupplier;
 /** The metrics of a broker's transaction coordinators. Thread-safe. */
 public final class TransactionMeters {
     private final MeterRegistry registry;
-    private final Map<TransactionOutcome, Counter> ended = new EnumMap<>(TransactionOutcome.class);
+    private final Map<Outcome, Counter> ended = new EnumMap<>(Outcome.class);
 
     TransactionMeters(MeterRegistry registry) {
         this.registry = registry;
-        for (TransactionOutcome outcome : TransactionOutcome.values()) {
-            String cause =
-                    switch (outcome) {
-                        case COMMITTED, ABORTED_BY_CLIENT -> "client";
-                        case ABORTED_BY_TIMEOUT -> "timeout";
-                        case ABORTED_BY_OPERATOR -> "operator";
-                        case ABORTED_BY_FENCING -> "fenced";
-                    };
-            ended.put(
-                    outcome,
-                    Counter.builder("millrace.transactions.ended")
-                            .description("Transactions that this broker's coordinators have committed or aborted. The"
-                                    + " cause is client, timeout, operator or fenced.")
-                            .tag("outcome", outcome == TransactionOutcome.COMMITTED ? "committed" : "aborted")
-                            .tag("cause", cause)
-                            .register(registry));
-        }
+        register(Outcome.COMMITTED, "client");
+        register(Outcome.ABORTED_BY_CLIENT, "client");
+        register(Outcome.ABORTED_BY_TIMEOUT, "timeout");
+        register(Outcome.ABORTED_BY_OPERATOR, "operator");
+        register(Outcome.ABORTED_BY_FENCING, "fenced");
     }
 
-    public void recordEnded(TransactionOutcome outcome) {
+    private void register(Outcome outcome, String cause) {
+        ended.put(
+                outcome,
+                Counter.builder("millrace.transactions.ended")
+                        .description("Transactions that this broker's coordinators have committed or aborted. The"
+                                + " cause is client, timeout, operator or fenced.")
+                        .tag("outcome", outcome == Outcome.COMMITTED ? "committed" : "aborted")
+                        .tag("cause", cause)
+                        .register(registry));
+    }
+
+    public void recordEnded(Outcome outcome) {
         Objects.requireNonNull(ended.get(outcome)).increment();
     }
 

@@ -10,10 +10,11 @@ import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.NamedPartition;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transaction.state.Participants;
-import io.millrace.coordinator.transaction.state.TransactionStatus;
-import io.millrace.coordinator.transaction.state.TransactionSummary;
+import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionGateway;
@@ -115,15 +116,15 @@ public final class TransactionApi {
         String id = request.getTransaction().getTransactionalId();
         require(context, Operation.WRITE, id);
         TransactionalProducer producer = TransactionalProducer.of(request.getTransaction());
-        return coordinators
-                .as(access.owner(context))
-                .end(id, producer.identity(), commit, true, true, deadline(context))
-                .thenApply(next -> {
-                    EndTransactionResponse.Builder response = EndTransactionResponse.newBuilder();
-                    next.ifPresent(identity -> response.setNext(
-                            TransactionalProducer.of(id, identity).toMessage()));
-                    return response.build();
-                });
+        var end = TransactionCommand.End.newBuilder()
+                .setCommit(commit)
+                .setBumpEpoch(true)
+                .setAwaitMarkers(true);
+        return sendEnd(producer, end, context).thenApply(next -> {
+            EndTransactionResponse.Builder response = EndTransactionResponse.newBuilder();
+            next.map(TransactionalProducer::toMessage).ifPresent(response::setNext);
+            return response.build();
+        });
     }
 
     public CompletionStage<ListTransactionsResponse> listTransactions(
@@ -132,10 +133,9 @@ public final class TransactionApi {
         states.addAll(request.getStatesList());
         return coordinators.list(deadline(context)).thenApply(all -> ListTransactionsResponse.newBuilder()
                 .addAllTransactions(all.stream()
-                        .filter(summary -> states.isEmpty() || states.contains(stateOf(summary.status())))
-                        .filter(summary ->
-                                access.allows(context, Operation.DESCRIBE, Resource.transactionalId(summary.id())))
-                        .map(summary -> overview(summary).build())
+                        .filter(summary -> states.isEmpty() || states.contains(summary.getState()))
+                        .filter(summary -> access.allows(
+                                context, Operation.DESCRIBE, Resource.transactionalId(summary.getTransactionalId())))
                         .toList())
                 .build());
     }
@@ -222,8 +222,7 @@ public final class TransactionApi {
         require(context, Operation.WRITE, producer.transactionalId());
         access.require(context, Operation.READ, Resource.group(group));
         GroupRequestValidator.checkGroup(group);
-        return add(producer, new Participants(new TreeSet<>(), new TreeSet<>(Set.of(group))), context)
-                .thenAccept(number -> {});
+        return add(producer, Participants.ofGroup(group), context).thenAccept(number -> {});
     }
 
     private CompletionStage<Long> add(
@@ -241,12 +240,20 @@ public final class TransactionApi {
      */
     public CompletionStage<Optional<TransactionalProducer>> end(
             TransactionalProducer producer, boolean commit, boolean bumpEpoch, RequestContext context) {
+        require(context, Operation.WRITE, producer.transactionalId());
+        return sendEnd(
+                producer, TransactionCommand.End.newBuilder().setCommit(commit).setBumpEpoch(bumpEpoch), context);
+    }
+
+    private CompletionStage<Optional<TransactionalProducer>> sendEnd(
+            TransactionalProducer producer, TransactionCommand.End.Builder end, RequestContext context) {
         String id = producer.transactionalId();
-        require(context, Operation.WRITE, id);
         return coordinators
                 .as(access.owner(context))
-                .end(id, producer.identity(), commit, bumpEpoch, false, deadline(context))
-                .thenApply(next -> next.map(identity -> TransactionalProducer.of(id, identity)));
+                .end(id, end.setProducer(producer.identity().toMessage()).build(), deadline(context))
+                .thenApply(ended -> ended.hasNext()
+                        ? Optional.of(TransactionalProducer.of(id, ProducerIdentity.of(ended.getNext())))
+                        : Optional.empty());
     }
 
     /** Returns the coordinator of a transactional id. The first call in a cluster creates {@code __transactions}. */
@@ -297,9 +304,10 @@ public final class TransactionApi {
     }
 
     /** Omits deleted topics, and the topics and groups that the caller may not describe. */
-    private TransactionDescription description(TransactionSummary summary, RequestContext context) {
-        TransactionDescription.Builder description = overview(summary);
-        for (PartitionKey key : summary.participants().partitions()) {
+    private TransactionDescription description(TransactionReply.Described summary, RequestContext context) {
+        TransactionDescription.Builder description = summary.getOverview().toBuilder();
+        Participants participants = Participants.of(summary.getParticipants());
+        for (PartitionKey key : participants.partitions()) {
             topics.topicWithId(key.topicId())
                     .filter(topic -> access.allows(context, Operation.DESCRIBE, Resource.topic(topic.name())))
                     .ifPresent(topic -> description
@@ -307,31 +315,9 @@ public final class TransactionApi {
                             .setTopic(topic.name())
                             .setPartition(key.partition()));
         }
-        summary.participants().groups().stream()
+        participants.groups().stream()
                 .filter(group -> access.allows(context, Operation.DESCRIBE, Resource.group(group)))
                 .forEach(description::addGroups);
         return description.build();
-    }
-
-    private static TransactionDescription.Builder overview(TransactionSummary summary) {
-        return TransactionDescription.newBuilder()
-                .setTransactionalId(summary.id())
-                .setState(stateOf(summary.status()))
-                .setProducerId(summary.producerId())
-                .setProducerEpoch(summary.epoch())
-                .setTimeoutMillis(summary.timeoutMillis())
-                .setOpenMillis(summary.openMillis())
-                .setCoordinator(summary.coordinatorBroker());
-    }
-
-    private static TransactionState stateOf(TransactionStatus status) {
-        return switch (status) {
-            case EMPTY -> TransactionState.TRANSACTION_STATE_EMPTY;
-            case ONGOING -> TransactionState.TRANSACTION_STATE_ONGOING;
-            case PREPARE_COMMIT -> TransactionState.TRANSACTION_STATE_PREPARE_COMMIT;
-            case PREPARE_ABORT -> TransactionState.TRANSACTION_STATE_PREPARE_ABORT;
-            case COMPLETE_COMMIT -> TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT;
-            case COMPLETE_ABORT -> TransactionState.TRANSACTION_STATE_COMPLETE_ABORT;
-        };
     }
 }

@@ -1,10 +1,9 @@
 package io.millrace.coordinator.transaction;
 
+import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.state.GroupReply.PendingTransaction;
 import io.millrace.coordinator.transaction.state.Participants;
-import io.millrace.coordinator.transaction.state.Participation;
-import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;
 import io.millrace.node.routing.PartitionTarget;
@@ -133,9 +132,9 @@ public final class OrphanedTransactionResolver {
                                         producer.openFirstOffset(),
                                         producer.openLastOffset()))
                                 .map(open -> new Candidate(
-                                        new Participation(
-                                                new ProducerIdentity(open.producerId(), open.epoch()),
-                                                Participants.ofPartition(target.key())),
+                                        participation(open.producerId(), Participants.ofPartition(target.key()))
+                                                .setEpoch(open.epoch())
+                                                .build(),
                                         (commit, until) -> end(target, open, commit, until)))
                                 .toList());
     }
@@ -155,9 +154,8 @@ public final class OrphanedTransactionResolver {
             // A group does not know the epoch, so its orphans are always aborted.
             return sample(stalled).stream()
                     .map(each -> new Candidate(
-                            new Participation(
-                                    new ProducerIdentity(each.producerId(), (short) -1),
-                                    Participants.ofGroup(each.group())),
+                            participation(each.producerId(), Participants.ofGroup(each.group()))
+                                    .build(),
                             (commit, until) -> abort(each, until)))
                     .toList();
         });
@@ -188,8 +186,8 @@ public final class OrphanedTransactionResolver {
                 .thenCompose(statuses -> {
                     List<CompletableFuture<?>> ended = new ArrayList<>();
                     for (int i = 0; i < candidates.size(); i++) {
-                        if (statuses.get(i) != Participation.Status.IN_PROGRESS) {
-                            boolean commit = statuses.get(i) == Participation.Status.COMMITTED;
+                        boolean commit = statuses.get(i) == Participation.Status.COMMITTED;
+                        if (commit || statuses.get(i) == Participation.Status.UNKNOWN) {
                             ended.add(candidates
                                     .get(i)
                                     .resolve()
@@ -199,6 +197,10 @@ public final class OrphanedTransactionResolver {
                     }
                     return CompletableFuture.allOf(ended.toArray(CompletableFuture<?>[]::new));
                 });
+    }
+
+    private static Participation.Builder participation(long producerId, Participants participant) {
+        return Participation.newBuilder().setProducerId(producerId).setParticipants(participant.toMessage());
     }
 
     private void report(boolean commit, long producerId, String participant) {

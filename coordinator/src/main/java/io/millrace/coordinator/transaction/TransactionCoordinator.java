@@ -1,15 +1,17 @@
 package io.millrace.coordinator.transaction;
 
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
-import io.millrace.coordinator.transaction.state.TransactionCommand;
+import io.millrace.coordinator.transaction.state.Rejections;
 import io.millrace.coordinator.transaction.state.TransactionEffect;
-import io.millrace.coordinator.transaction.state.TransactionOutcome;
-import io.millrace.coordinator.transaction.state.TransactionRecord;
-import io.millrace.coordinator.transaction.state.TransactionReply;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
 import io.millrace.node.error.ApiError;
@@ -27,24 +29,20 @@ import org.slf4j.LoggerFactory;
 
 /** The definition of the transaction coordinator for the coordinator runtime. Thread-safe. */
 public final class TransactionCoordinator
-        implements CoordinatorType<TransactionCommand, TransactionRecord, TransactionReply> {
+        implements CoordinatorType<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply> {
     private static final Logger LOG = LoggerFactory.getLogger(TransactionCoordinator.class);
     private static final int LOGGED_IDS_MAX = 100;
-    private static final TransactionRecordCodec RECORDS = new TransactionRecordCodec();
 
     private final TransactionStateMachine.Limits limits;
     private final int brokerId;
     private final LongSupplier wallMillis;
-    private final Consumer<TransactionOutcome> onDecided;
+    private final Consumer<Outcome> onDecided;
     private final CompletableFuture<MarkerWriter> markers = new CompletableFuture<>();
     private final Set<TransactionStateMachine> loaded = ConcurrentHashMap.newKeySet();
 
     /** @param onDecided receives the outcome of each transaction once it is durable */
     public TransactionCoordinator(
-            TransactionStateMachine.Limits limits,
-            int brokerId,
-            LongSupplier wallMillis,
-            Consumer<TransactionOutcome> onDecided) {
+            TransactionStateMachine.Limits limits, int brokerId, LongSupplier wallMillis, Consumer<Outcome> onDecided) {
         this.limits = limits;
         this.brokerId = brokerId;
         this.wallMillis = wallMillis;
@@ -76,8 +74,8 @@ public final class TransactionCoordinator
     }
 
     @Override
-    public RecordCodec<TransactionRecord> records() {
-        return RECORDS;
+    public RecordCodec<KeyedRecord<StoredTransactionRecord>> records() {
+        return TransactionTable.RECORDS;
     }
 
     @Override
@@ -87,15 +85,15 @@ public final class TransactionCoordinator
 
     @Override
     public TransactionReply rejected(ApiError error) {
-        return new TransactionReply.Rejected(error);
+        return Rejections.rejected(error);
     }
 
     @Override
-    public Loader<TransactionCommand, TransactionRecord, TransactionReply> newLoader() {
+    public Loader<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply> newLoader() {
         TransactionTable table = new TransactionTable();
         return new Loader<>() {
             @Override
-            public void replay(TransactionRecord record) {
+            public void replay(KeyedRecord<StoredTransactionRecord> record) {
                 table.apply(record);
             }
 
@@ -113,7 +111,7 @@ public final class TransactionCoordinator
     /** The runtime logs a malformed record only until a checkpoint replaces it, but the id stays damaged. */
     private static void logDamagedIds(TransactionTable table) {
         table.all().entrySet().stream()
-                .filter(entry -> entry.getValue().damaged())
+                .filter(entry -> entry.getValue().stored().getDamaged())
                 .limit(LOGGED_IDS_MAX)
                 .forEach(entry -> LOG.error(
                         "The stored state of transactional id '{}' is damaged. Its requests fail, and no broker ends"
@@ -122,21 +120,24 @@ public final class TransactionCoordinator
     }
 
     @Override
-    public void onUnloaded(CoordinatorStateMachine<TransactionCommand, TransactionRecord, TransactionReply> machine) {
+    public void onUnloaded(
+            CoordinatorStateMachine<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply>
+                    machine) {
         loaded.remove((TransactionStateMachine) machine);
     }
 
     @Override
-    public CompletionStage<Optional<TransactionCommand>> perform(Effect effect) {
-        CompletionStage<?> done;
+    public CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
         if (effect instanceof TransactionEffect.PartitionMarker it) {
-            done = markers.thenCompose(writer -> writer.write(it.partition(), it.marker()));
+            return markers.thenCompose(writer -> writer.write(it.partition(), it.marker()))
+                    .thenApply(done -> Optional.of(it.result()));
         } else if (effect instanceof TransactionEffect.GroupMarker it) {
-            done = markers.thenCompose(writer -> writer.write(it.group(), it.marker()));
-        } else {
-            onDecided.accept(((TransactionEffect.CountOutcome) effect).outcome());
-            done = CompletableFuture.completedFuture(null);
+            return markers.thenCompose(writer -> writer.write(it.group(), it.marker()))
+                    .thenApply(done -> Optional.of(it.result()));
+        } else if (effect instanceof TransactionEffect.CountOutcome it) {
+            onDecided.accept(it.outcome());
+            return CompletableFuture.completedFuture(Optional.empty());
         }
-        return done.thenApply(ignored -> ((TransactionEffect) effect).result());
+        throw new IllegalStateException("unexpected effect: " + effect);
     }
 }

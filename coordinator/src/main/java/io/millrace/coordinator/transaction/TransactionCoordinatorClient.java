@@ -2,15 +2,16 @@ package io.millrace.coordinator.transaction;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionCommand.Participation;
+import io.millrace.coordinator.format.TransactionReply;
+import io.millrace.coordinator.format.TransactionReply.TypeCase;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.transaction.state.Participants;
-import io.millrace.coordinator.transaction.state.Participation;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.coordinator.transaction.state.TransactionCommand;
-import io.millrace.coordinator.transaction.state.TransactionReply;
-import io.millrace.coordinator.transaction.state.TransactionSummary;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.cluster.controller.ProducerIdManager;
@@ -19,13 +20,14 @@ import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.TransactionDescription;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -90,12 +92,10 @@ public final class TransactionCoordinatorClient {
                     + " (millrace.transactions.max-timeout)";
             return CompletableFuture.failedFuture(new ApiError.InvalidRequest("timeout_millis", problem).asException());
         }
-        return sendWithSpare(
-                        id,
-                        spare -> new TransactionCommand.Init(id, timeoutMillis, previous, spare),
-                        CommandKind.IDEMPOTENT_WRITE,
-                        deadlineMillis)
-                .thenApply(reply -> ((TransactionReply.Initialized) reply).producer());
+        var init = TransactionCommand.Init.newBuilder().setTimeoutMillis(timeoutMillis);
+        previous.map(ProducerIdentity::toMessage).ifPresent(init::setPrevious);
+        return send(command(id).setInit(init), CommandKind.IDEMPOTENT_WRITE, TypeCase.INITIALIZED, deadlineMillis)
+                .thenApply(reply -> ProducerIdentity.of(reply.getInitialized()));
     }
 
     /**
@@ -104,69 +104,62 @@ public final class TransactionCoordinatorClient {
      */
     public CompletionStage<Long> add(
             String id, ProducerIdentity producer, Participants participants, long deadlineMillis) {
-        return add(new TransactionCommand.Add(id, producer, participants), deadlineMillis);
+        return add(id, producer, participants, /* sharesEpoch= */ false, deadlineMillis);
     }
 
     /** Like {@link #add}, for a producer that uses one epoch for several transactions (before KIP-890). */
     public CompletionStage<Long> addInSharedEpoch(
             String id, ProducerIdentity producer, Participants participants, long deadlineMillis) {
-        return add(new TransactionCommand.Add(id, producer, participants, true), deadlineMillis);
+        return add(id, producer, participants, /* sharesEpoch= */ true, deadlineMillis);
     }
 
-    private CompletionStage<Long> add(TransactionCommand.Add add, long deadlineMillis) {
-        return send(add.id(), add, CommandKind.IDEMPOTENT_WRITE, deadlineMillis)
-                .thenApply(reply -> ((TransactionReply.Added) reply).transactionNumber());
+    private CompletionStage<Long> add(
+            String id, ProducerIdentity producer, Participants participants, boolean sharesEpoch, long deadlineMillis) {
+        var add = TransactionCommand.Add.newBuilder()
+                .setProducer(producer.toMessage())
+                .setParticipants(participants.toMessage())
+                .setSharesEpoch(sharesEpoch);
+        return send(command(id).setAdd(add), CommandKind.IDEMPOTENT_WRITE, TypeCase.TRANSACTION_NUMBER, deadlineMillis)
+                .thenApply(TransactionReply::getTransactionNumber);
     }
 
     /** Returns the number of the open transaction. Fails unless that transaction has all the participants. */
     public CompletionStage<Long> verify(
             String id, ProducerIdentity producer, Participants participants, long deadlineMillis) {
-        return send(id, new TransactionCommand.Verify(id, producer, participants), CommandKind.READ, deadlineMillis)
-                .thenApply(reply -> ((TransactionReply.Added) reply).transactionNumber());
+        var verify = TransactionCommand.Verify.newBuilder()
+                .setProducer(producer.toMessage())
+                .setParticipants(participants.toMessage());
+        return send(command(id).setVerify(verify), CommandKind.READ, TypeCase.TRANSACTION_NUMBER, deadlineMillis)
+                .thenApply(TransactionReply::getTransactionNumber);
     }
 
-    /**
-     * Commits or aborts a transaction. Succeeds when the decision is durable.
-     *
-     * @param awaitMarkers whether to wait for the markers too; the call still succeeds if they take long
-     * @return the identity for the next transaction; empty if another producer has taken over the id
-     */
-    public CompletionStage<Optional<ProducerIdentity>> end(
-            String id,
-            ProducerIdentity producer,
-            boolean commit,
-            boolean bumpEpoch,
-            boolean awaitMarkers,
-            long deadlineMillis) {
-        return sendWithSpare(
-                        id,
-                        spare -> new TransactionCommand.End(id, producer, commit, bumpEpoch, awaitMarkers, spare),
-                        CommandKind.WRITE,
-                        deadlineMillis)
-                .thenApply(reply -> ((TransactionReply.Ended) reply).next());
+    /** Commits or aborts a transaction. Succeeds when the decision is durable. */
+    public CompletionStage<TransactionReply.Ended> end(String id, TransactionCommand.End end, long deadlineMillis) {
+        return send(command(id).setEnd(end), CommandKind.WRITE, TypeCase.ENDED, deadlineMillis)
+                .thenApply(TransactionReply::getEnded);
     }
 
     /** Aborts the open transaction of an id for an operator, or resets an id whose state is damaged. */
-    public CompletionStage<TransactionSummary> forceAbort(String id, long deadlineMillis) {
-        if (coordinators.topic().isEmpty()) {
-            return unknown(id);
-        }
-        return sendWithSpare(
-                        id, spare -> new TransactionCommand.ForceAbort(id, spare), CommandKind.WRITE, deadlineMillis)
-                .thenApply(reply -> ((TransactionReply.Described) reply).transaction());
+    public CompletionStage<TransactionReply.Described> forceAbort(String id, long deadlineMillis) {
+        var abort = TransactionCommand.ForceAbort.getDefaultInstance();
+        return sendToExisting(command(id).setForceAbort(abort), CommandKind.WRITE, deadlineMillis);
     }
 
-    public CompletionStage<TransactionSummary> describe(String id, long deadlineMillis) {
-        if (coordinators.topic().isEmpty()) {
-            return unknown(id);
-        }
-        return send(id, new TransactionCommand.Describe(id), CommandKind.READ, deadlineMillis)
-                .thenApply(reply -> ((TransactionReply.Described) reply).transaction());
+    public CompletionStage<TransactionReply.Described> describe(String id, long deadlineMillis) {
+        var describe = TransactionCommand.Describe.getDefaultInstance();
+        return sendToExisting(command(id).setDescribe(describe), CommandKind.READ, deadlineMillis);
+    }
+
+    private CompletionStage<TransactionReply.Described> sendToExisting(
+            TransactionCommand.Builder command, CommandKind kind, long deadlineMillis) {
+        return coordinators.topic().isEmpty()
+                ? CompletableFuture.failedFuture(new ApiError.UnknownTransactionalId(command.getId()).asException())
+                : send(command, kind, TypeCase.DESCRIBED, deadlineMillis).thenApply(TransactionReply::getDescribed);
     }
 
     /** Lists all transactional ids, ordered by name and without their participants. */
-    public CompletionStage<List<TransactionSummary>> list(long deadlineMillis) {
-        CompletionStage<List<TransactionSummary>> all = CompletableFuture.completedFuture(new ArrayList<>());
+    public CompletionStage<List<TransactionDescription>> list(long deadlineMillis) {
+        CompletionStage<List<TransactionDescription>> all = CompletableFuture.completedFuture(new ArrayList<>());
         TopicMetadata topic = coordinators.topic().orElse(null);
         for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
             all = all.thenCombine(listPages(topic, i, new ArrayList<>(), deadlineMillis), (list, more) -> {
@@ -175,18 +168,21 @@ public final class TransactionCoordinatorClient {
             });
         }
         return all.thenApply(list -> list.stream()
-                .sorted(Comparator.comparing(TransactionSummary::id))
+                .sorted(Comparator.comparing(TransactionDescription::getTransactionalId))
                 .toList());
     }
 
-    private CompletionStage<List<TransactionSummary>> listPages(
-            TopicMetadata topic, int partition, List<TransactionSummary> found, long deadlineMillis) {
-        String after = found.isEmpty() ? "" : found.get(found.size() - 1).id();
-        return send(topic, partition, new TransactionCommand.ListIds(after), CommandKind.READ, deadlineMillis)
+    private CompletionStage<List<TransactionDescription>> listPages(
+            TopicMetadata topic, int partition, List<TransactionDescription> found, long deadlineMillis) {
+        String after = found.isEmpty() ? "" : found.get(found.size() - 1).getTransactionalId();
+        var command = TransactionCommand.newBuilder();
+        command.getListIdsBuilder().setAfter(after);
+        return send(topic, partition, command.build(), CommandKind.READ, deadlineMillis)
                 .thenCompose(reply -> {
-                    TransactionReply.Listed page = (TransactionReply.Listed) reply;
-                    found.addAll(page.transactions());
-                    return page.more()
+                    TransactionReply.Listed page =
+                            expect(TypeCase.LISTED, reply).getListed();
+                    found.addAll(page.getTransactionsList());
+                    return page.getMore()
                             ? listPages(topic, partition, found, deadlineMillis)
                             : CompletableFuture.completedFuture(found);
                 });
@@ -194,12 +190,14 @@ public final class TransactionCoordinatorClient {
 
     /** Returns what the coordinators know about each participation. Fails unless all of them respond. */
     CompletionStage<List<Participation.Status>> statusesOf(List<Participation> participations, long deadlineMillis) {
-        TransactionCommand check = new TransactionCommand.CheckParticipations(participations);
+        var command = TransactionCommand.newBuilder();
+        command.getCheckParticipationsBuilder().addAllParticipations(participations);
         return topic(deadlineMillis).thenCompose(topic -> IntStream.range(0, topic.partitionCount())
-                .mapToObj(partition -> send(topic, partition, check, CommandKind.READ, deadlineMillis)
-                        .thenApply(reply -> ((TransactionReply.Checked) reply).statuses()))
+                .mapToObj(partition -> send(topic, partition, command.build(), CommandKind.READ, deadlineMillis)
+                        .thenApply(reply ->
+                                expect(TypeCase.CHECKED, reply).getChecked().getStatusesList()))
                 .reduce((first, second) -> first.thenCombine(second, (some, more) -> IntStream.range(0, some.size())
-                        .mapToObj(i -> some.get(i).combine(more.get(i)))
+                        .mapToObj(i -> Collections.max(List.of(some.get(i), more.get(i))))
                         .toList()))
                 .orElseThrow());
     }
@@ -215,34 +213,37 @@ public final class TransactionCoordinatorClient {
     }
 
     /** Allocates a producer id only on demand, so that transactions do not depend on the controller. */
-    private CompletionStage<TransactionReply> sendWithSpare(
-            String id, LongFunction<TransactionCommand> command, CommandKind kind, long deadlineMillis) {
-        return send(id, command.apply(TransactionCommand.NO_SPARE), kind, deadlineMillis)
-                .thenCompose(reply -> reply instanceof TransactionReply.ProducerIdNeeded
-                        ? producerIds.next().thenCompose(spare -> send(id, command.apply(spare), kind, deadlineMillis))
-                        : CompletableFuture.completedFuture(reply));
-    }
-
     private CompletionStage<TransactionReply> send(
-            String id, TransactionCommand command, CommandKind kind, long deadlineMillis) {
-        return topic(deadlineMillis)
-                .thenCompose(
-                        topic -> send(topic, CoordinatorClient.partitionOf(id, topic), command, kind, deadlineMillis));
+            TransactionCommand.Builder command, CommandKind kind, TypeCase expected, long deadlineMillis) {
+        return topic(deadlineMillis).thenCompose(topic -> {
+            int partition = CoordinatorClient.partitionOf(command.getId(), topic);
+            return send(topic, partition, command.build(), kind, deadlineMillis).thenCompose(reply -> {
+                if (reply.hasProducerIdNeeded() && !command.hasSpareProducerId()) {
+                    return producerIds
+                            .next()
+                            .thenCompose(id -> send(command.setSpareProducerId(id), kind, expected, deadlineMillis));
+                }
+                return CompletableFuture.completedFuture(expect(expected, reply));
+            });
+        });
     }
 
     private CompletionStage<TransactionReply> send(
             TopicMetadata topic, int partition, TransactionCommand command, CommandKind kind, long deadlineMillis) {
-        return coordinators
-                .send(topic, partition, command, kind, Long.MAX_VALUE, deadlineMillis)
-                .thenApply(reply -> {
-                    if (reply instanceof TransactionReply.Rejected rejected) {
-                        throw rejected.error().asException();
-                    }
-                    return reply;
-                });
+        return coordinators.send(topic, partition, command, kind, Long.MAX_VALUE, deadlineMillis);
     }
 
-    private static <T> CompletionStage<T> unknown(String id) {
-        return CompletableFuture.failedFuture(new ApiError.UnknownTransactionalId(id).asException());
+    /** The getter of an absent reply returns a default value, which would look like a successful commit. */
+    static TransactionReply expect(TypeCase expected, TransactionReply reply) {
+        if (reply.hasRejected()) {
+            throw CommonMessages.decode(reply.getRejected()).asException();
+        } else if (reply.getTypeCase() != expected) {
+            throw new IllegalStateException("expected the reply " + expected + ", but got " + reply.getTypeCase());
+        }
+        return reply;
+    }
+
+    private static TransactionCommand.Builder command(String id) {
+        return TransactionCommand.newBuilder().setId(id);
     }
 }

@@ -1,12 +1,16 @@
 package io.millrace.coordinator.transaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
-import io.millrace.coordinator.transaction.state.TransactionRecord;
+import io.millrace.coordinator.format.TransactionReply;
+import io.millrace.coordinator.format.TransactionReply.TypeCase;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
+import io.millrace.coordinator.transaction.state.TransactionTable;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
@@ -16,7 +20,7 @@ class TransactionCoordinatorTest {
         var coordinator =
                 new TransactionCoordinator(TransactionStateMachine.Limits.withIdExpiration(1), 1, () -> 0, ended -> {});
         var first = coordinator.newLoader();
-        first.replay(new TransactionRecord.Damaged("billing"));
+        first.replay(TransactionTable.RECORDS.damaged("billing"));
         var second = coordinator.newLoader();
         first.finish(0).snapshot("billing").forEach(second::replay);
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
@@ -32,5 +36,14 @@ class TransactionCoordinatorTest {
                 .singleElement()
                 .asString()
                 .contains("'billing'", "orphaned", "millrace transaction abort");
+    }
+
+    @Test
+    void replyOfAnotherTypeIsNotTakenForACommit() {
+        var needsId = TransactionReply.newBuilder().setProducerIdNeeded(true).build();
+        for (TransactionReply reply : List.of(needsId, TransactionReply.getDefaultInstance())) {
+            assertThatThrownBy(() -> TransactionCoordinatorClient.expect(TypeCase.ENDED, reply))
+                    .isInstanceOf(IllegalStateException.class);
+        }
     }
 }

@@ -1,12 +1,16 @@
 package io.millrace.coordinator.transaction;
 
+import static io.millrace.coordinator.transaction.TransactionMessages.addCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.initCommand;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionReply;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.coordinator.transaction.state.TransactionCommand;
-import io.millrace.coordinator.transaction.state.TransactionRecord;
-import io.millrace.coordinator.transaction.state.TransactionReply;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
 import io.millrace.coordinator.transaction.state.TransactionTable;
 import io.millrace.node.capacity.Owner;
@@ -21,9 +25,9 @@ import org.junit.jupiter.api.Test;
 class TransactionalIdEvictionTest {
     private static final Owner EVE = new Owner("User:eve", false);
     private static final Owner BOB = new Owner("User:bob", false);
-    private static final TransactionRecordCodec CODEC = new TransactionRecordCodec();
+    private static final RecordCodec<KeyedRecord<StoredTransactionRecord>> CODEC = TransactionTable.RECORDS;
 
-    private final List<TransactionRecord> log = new ArrayList<>();
+    private final List<KeyedRecord<StoredTransactionRecord>> log = new ArrayList<>();
     private long now;
 
     @Test
@@ -33,25 +37,29 @@ class TransactionalIdEvictionTest {
         add("open", 2);
         init(EVE, "z-older", 3);
         init(EVE, "a-newer", 4);
-        assertThat(init(EVE, "next", 5)).extracting("error").isInstanceOf(ApiError.CoordinatorUnavailable.class);
+        assertThat(init(EVE, "next", 5))
+                .extracting(TransactionMessages::errorOf)
+                .isInstanceOf(ApiError.CoordinatorUnavailable.class);
 
         now += 60_000;
-        assertThat(init(EVE, "next", 5)).isInstanceOf(TransactionReply.Initialized.class);
+        assertThat(init(EVE, "next", 5)).matches(TransactionReply::hasInitialized);
         assertThat(replay().all()).containsOnlyKeys("bob", "open", "a-newer", "next");
-        assertThat(add("z-older", 3)).extracting("error").isInstanceOf(ApiError.UnknownTransactionalId.class);
+        assertThat(add("z-older", 3))
+                .extracting(TransactionMessages::errorOf)
+                .isInstanceOf(ApiError.UnknownTransactionalId.class);
         init(EVE, "z-older", 6);
-        assertThat(add("z-older", 3)).extracting("error").isInstanceOf(ApiError.TransactionFenced.class);
-        assertThat(init(BOB, "bob-2", 7)).isInstanceOf(TransactionReply.Initialized.class);
+        assertThat(add("z-older", 3))
+                .extracting(TransactionMessages::errorOf)
+                .isInstanceOf(ApiError.TransactionFenced.class);
+        assertThat(init(BOB, "bob-2", 7)).matches(TransactionReply::hasInitialized);
     }
 
     private TransactionReply init(Owner caller, String id, long producerId) throws IOException {
-        return send(caller, new TransactionCommand.Init(id, 900_000, Optional.empty(), producerId));
+        return send(caller, initCommand(id, 900_000, Optional.empty(), producerId));
     }
 
     private TransactionReply add(String id, long producerId) throws IOException {
-        return send(
-                EVE,
-                new TransactionCommand.Add(id, new ProducerIdentity(producerId, (short) 0), Participants.ofGroup("g")));
+        return send(EVE, addCommand(id, new ProducerIdentity(producerId, (short) 0), Participants.ofGroup("g")));
     }
 
     private TransactionReply send(Owner caller, TransactionCommand command) throws IOException {
@@ -63,8 +71,8 @@ class TransactionalIdEvictionTest {
 
     private TransactionTable replay() throws IOException {
         TransactionTable table = new TransactionTable();
-        for (TransactionRecord record : log) {
-            table.apply(CODEC.decode(record.id(), CODEC.encode(record)).orElseThrow());
+        for (KeyedRecord<StoredTransactionRecord> record : log) {
+            table.apply(CODEC.decode(record.key(), CODEC.encode(record)).orElseThrow());
         }
         return table;
     }

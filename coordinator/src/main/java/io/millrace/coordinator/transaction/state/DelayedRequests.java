@@ -1,5 +1,6 @@
 package io.millrace.coordinator.transaction.state;
 
+import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.Decision;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -15,6 +16,12 @@ final class DelayedRequests {
     static final long WAIT_MILLIS = 5_000;
     private static final int WAITING_MAX = 50_000;
 
+    /** What happens to a waiting request if the coordinator stops. A repeated end could hit the next transaction. */
+    enum OnFailover {
+        REPEAT,
+        OUTCOME_UNKNOWN
+    }
+
     /**
      * A waiting request.
      *
@@ -28,7 +35,8 @@ final class DelayedRequests {
     private long lastKey;
 
     /** Adds a request, and returns its deferral. Returns empty if too many requests wait. */
-    Optional<Decision.Deferral> add(String id, boolean repeatable, long nowMillis, Supplier<TransactionReply> resume) {
+    Optional<Decision.Deferral> add(
+            String id, OnFailover onFailover, long nowMillis, Supplier<TransactionReply> resume) {
         dropExpired(nowMillis);
         if (byKey.size() >= WAITING_MAX) {
             return Optional.empty();
@@ -36,7 +44,7 @@ final class DelayedRequests {
         Waiter waiter = new Waiter(++lastKey, id, nowMillis + WAIT_MILLIS, resume);
         byKey.put(waiter.key(), waiter);
         byId.computeIfAbsent(id, key -> new ArrayDeque<>()).add(waiter);
-        return Optional.of(new Decision.Deferral(waiter.key(), WAIT_MILLIS, repeatable));
+        return Optional.of(new Decision.Deferral(waiter.key(), WAIT_MILLIS, onFailover == OnFailover.REPEAT));
     }
 
     /** Removes and returns the requests that still wait for an id, oldest first. */

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.transaction.state;
 
+import io.millrace.coordinator.format.StoredParticipants;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collections;
 import java.util.Set;
@@ -21,6 +23,18 @@ public record Participants(SortedSet<PartitionKey> partitions, SortedSet<String>
 
     public static Participants ofGroup(String group) {
         return new Participants(NONE.partitions, new TreeSet<>(Set.of(group)));
+    }
+
+    public static Participants of(StoredParticipants stored) {
+        SortedSet<PartitionKey> partitions = new TreeSet<>();
+        stored.getPartitionsList().forEach(it -> partitions.add(CommonMessages.decode(it)));
+        return new Participants(partitions, new TreeSet<>(stored.getGroupsList()));
+    }
+
+    public StoredParticipants toMessage() {
+        StoredParticipants.Builder stored = StoredParticipants.newBuilder().addAllGroups(groups);
+        partitions.forEach(key -> stored.addPartitions(CommonMessages.encode(key)));
+        return stored.build();
     }
 
     public Participants plus(Participants other) {

@@ -1,22 +1,25 @@
 package io.millrace.coordinator.transaction.state;
 
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.TransactionReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
 import java.util.Optional;
 
 /** The replies with which the transaction coordinator rejects requests. */
-final class Rejections {
+public final class Rejections {
     private Rejections() {}
 
     /** Rejects a write by an identity that is not the current one. */
     static TransactionReply rejectStaleWrite(String id, ProducerIdentity producer, TransactionMetadata state) {
-        Optional<TransactionOutcome> outcome = state.outcomeOf(producer);
+        Optional<Outcome> outcome = state.outcomeOf(producer);
         return outcome.isPresent() && state.isOwnedBy(producer)
                 ? rejectEnded(id, outcome.get())
                 : rejected(new ApiError.TransactionFenced(id));
     }
 
     /** Rejects a request that contradicts the outcome of its transaction. */
-    static TransactionReply rejectEnded(String id, TransactionOutcome outcome) {
+    static TransactionReply rejectEnded(String id, Outcome outcome) {
         return rejected(
                 switch (outcome) {
                     case COMMITTED -> new ApiError.InvalidTransactionState(id, "the transaction is already committed");
@@ -27,6 +30,7 @@ final class Rejections {
                     case ABORTED_BY_OPERATOR ->
                         new ApiError.TransactionAborted(id, ApiError.TransactionAborted.Cause.OPERATOR);
                     case ABORTED_BY_FENCING -> new ApiError.TransactionFenced(id);
+                    case OUTCOME_UNSPECIFIED, UNRECOGNIZED -> throw new IllegalArgumentException("unknown outcome");
                 });
     }
 
@@ -34,7 +38,9 @@ final class Rejections {
         return rejected(new ApiError.InvalidTransactionState(id, problem));
     }
 
-    static TransactionReply rejected(ApiError error) {
-        return new TransactionReply.Rejected(error);
+    public static TransactionReply rejected(ApiError error) {
+        return TransactionReply.newBuilder()
+                .setRejected(CommonMessages.encode(error))
+                .build();
     }
 }

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.transaction.state;
 
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
@@ -27,10 +29,10 @@ final class TransactionCapacities {
     }
 
     /** Applies a record to the table, and updates the counts. */
-    void apply(TransactionRecord record) {
-        charge(record.id(), -1);
+    void apply(KeyedRecord<StoredTransactionRecord> record) {
+        charge(record.key(), -1);
         table.apply(record);
-        charge(record.id(), 1);
+        charge(record.key(), 1);
     }
 
     /** Returns the principal's id that has been idle for longest, if it may be evicted. */
@@ -45,9 +47,9 @@ final class TransactionCapacities {
         return idle.containsKey(owner);
     }
 
-    Optional<ApiError> checkGrowth(String id, Participants before, Participants after) {
+    Optional<ApiError> checkGrowth(TransactionMetadata state, Participants after) {
         var full = new ApiError.TransactionLimitReached("participants per coordinator", PARTICIPANTS_MAX);
-        return participants.check(table.lastUse(id).owner(), weight(after) - weight(before), full);
+        return participants.check(state.owner(), weight(after) - weight(state.participants()), full);
     }
 
     /** A group's name takes more heap than a partition's key. */
@@ -60,15 +62,14 @@ final class TransactionCapacities {
         if (state == null) {
             return;
         }
-        TransactionRecord.LastUse use = table.lastUse(id);
-        ids.add(use.owner(), sign);
-        participants.add(use.owner(), sign * weight(state.transaction().participants()));
-        TimeIndex own = idle.computeIfAbsent(use.owner(), owner -> new TimeIndex());
+        ids.add(state.owner(), sign);
+        participants.add(state.owner(), sign * weight(state.participants()));
+        TimeIndex own = idle.computeIfAbsent(state.owner(), owner -> new TimeIndex());
         own.remove(id);
-        if (sign > 0 && !state.damaged() && !state.status().isInProgress()) {
-            own.put(id, use.atMillis());
+        if (sign > 0 && !state.stored().getDamaged() && !state.isInProgress()) {
+            own.put(id, state.stored().getUsedAtMillis());
         } else if (own.size() == 0) {
-            idle.remove(use.owner());
+            idle.remove(state.owner());
         }
     }
 }

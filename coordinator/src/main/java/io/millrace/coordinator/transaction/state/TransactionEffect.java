@@ -1,23 +1,22 @@
 package io.millrace.coordinator.transaction.state;
 
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.TransactionMarker;
-import java.util.Optional;
 import java.util.function.LongFunction;
 
 /** An effect of the transaction coordinator. */
 public sealed interface TransactionEffect extends Effect {
-    /** Returns the command to handle when the effect has succeeded. */
-    Optional<TransactionCommand> result();
+    /** The result of a marker effect: these participants have committed the marker, or no longer exist. */
+    record MarkerWritten(String id, TransactionMarker marker, Participants participants) implements Effect.Result {}
 
     /** Writes a marker to a partition. It also succeeds if the topic has been deleted. */
     record PartitionMarker(String id, PartitionKey partition, TransactionMarker marker, String tenant)
             implements TransactionEffect {
-        @Override
-        public Optional<TransactionCommand> result() {
-            return written(id, marker, Participants.ofPartition(partition));
+        public MarkerWritten result() {
+            return new MarkerWritten(id, marker, Participants.ofPartition(partition));
         }
 
         @Override
@@ -34,9 +33,8 @@ public sealed interface TransactionEffect extends Effect {
 
     /** Commits or discards a group's pending offsets. */
     record GroupMarker(String id, String group, TransactionMarker marker, String tenant) implements TransactionEffect {
-        @Override
-        public Optional<TransactionCommand> result() {
-            return written(id, marker, Participants.ofGroup(group));
+        public MarkerWritten result() {
+            return new MarkerWritten(id, marker, Participants.ofGroup(group));
         }
 
         @Override
@@ -51,17 +49,7 @@ public sealed interface TransactionEffect extends Effect {
     }
 
     /** Counts a decided transaction in the metrics. */
-    record CountOutcome(TransactionOutcome outcome) implements TransactionEffect {
-        @Override
-        public Optional<TransactionCommand> result() {
-            return Optional.empty();
-        }
-    }
-
-    private static Optional<TransactionCommand> written(String id, TransactionMarker marker, Participants done) {
-        return Optional.of(
-                new TransactionCommand.MarkerWritten(id, marker.producerId(), marker.transactionNumber(), done));
-    }
+    record CountOutcome(Outcome outcome) implements TransactionEffect {}
 
     private static Description describeMarker(String id, TransactionMarker marker, String topic, String target) {
         String source = (marker.commit() ? "commit" : "abort") + " of producer " + marker.producerId();

@@ -1,137 +1,180 @@
 package io.millrace.coordinator.transaction.state;
 
+import static io.millrace.coordinator.runtime.InvariantViolation.check;
+
+import io.millrace.coordinator.format.StoredEndedTransaction;
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredTransaction;
+import io.millrace.coordinator.format.StoredTransaction.Status;
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.format.StoredTransactionalId;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.node.capacity.Owner;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
- * The durable state of a transactional id.
+ * The durable state of a transactional id, and its transitions. {@code transaction_records.proto} explains the fields.
  *
- * @param producer the identity that may open a transaction; after an abort at the last epoch it is not usable
- * @param predecessor the identity from which the same producer moved to {@code producer}; empty after a takeover
- * @param transaction the current or latest transaction that had participants
- * @param lastEnded the latest transaction that ended, which is kept to recognize repeated requests
- * @param damaged whether a record was lost, so that the other components may be out of date
+ * @param stored the state without the participants, which are kept as sets because every add looks them up
  */
-public record TransactionMetadata(
-        ProducerIdentity producer,
-        Optional<ProducerIdentity> predecessor,
-        int timeoutMillis,
-        Transaction transaction,
-        Optional<EndedTransaction> lastEnded,
-        boolean damaged) {
-    /**
-     * A transaction in the two-phase commit.
-     *
-     * @param number starts at 1 and only grows; 0 before the first transaction
-     * @param producer the identity of its writes while it is open, and then that of its markers
-     * @param startedAtMillis the wall-clock time at which it opened
-     * @param participants empty unless it is in progress
-     */
-    public record Transaction(
-            TransactionStatus status,
-            long number,
-            ProducerIdentity producer,
-            long startedAtMillis,
-            Participants participants) {
-        Transaction withParticipants(Participants changed) {
-            return new Transaction(status, number, producer, startedAtMillis, changed);
-        }
-
-        Transaction startedAt(long wallMillis) {
-            return new Transaction(status, number, producer, wallMillis, participants);
-        }
-
-        Transaction prepared(boolean commit, ProducerIdentity marker) {
-            TransactionStatus next = commit ? TransactionStatus.PREPARE_COMMIT : TransactionStatus.PREPARE_ABORT;
-            return new Transaction(next, number, marker, startedAtMillis, participants);
-        }
-
-        Transaction finished(TransactionStatus next) {
-            return new Transaction(next, number, producer, 0, Participants.NONE);
-        }
+public record TransactionMetadata(StoredTransactionalId stored, Participants participants) {
+    public static TransactionMetadata initial(ProducerIdentity producer, int timeoutMillis) {
+        return of(StoredTransactionalId.newBuilder()
+                .setProducer(producer.toMessage())
+                .setTimeoutMillis(timeoutMillis)
+                .setTransaction(StoredTransaction.newBuilder().setProducer(producer.toMessage()))
+                .build());
     }
 
-    /**
-     * A transaction whose outcome is decided.
-     *
-     * @param producer the identity of its writes
-     * @param bumpedEpoch whether the epoch ended with it
-     */
-    public record EndedTransaction(ProducerIdentity producer, TransactionOutcome outcome, boolean bumpedEpoch) {}
-
-    static TransactionMetadata initial(ProducerIdentity producer, int timeoutMillis) {
-        Transaction none = new Transaction(TransactionStatus.EMPTY, 0, producer, 0, Participants.NONE);
-        return new TransactionMetadata(producer, Optional.empty(), timeoutMillis, none, Optional.empty(), false);
+    static TransactionMetadata of(StoredTransactionalId snapshot) {
+        StoredTransaction transaction = snapshot.getTransaction();
+        return new TransactionMetadata(snapshot, Participants.of(transaction.getParticipants()))
+                .with(transaction.toBuilder().clearParticipants());
     }
 
-    public TransactionStatus status() {
-        return transaction.status();
+    public StoredTransactionRecord toSnapshot() {
+        StoredTransactionalId.Builder snapshot = stored.toBuilder();
+        snapshot.getTransactionBuilder().setParticipants(participants.toMessage());
+        return StoredTransactionRecord.newBuilder().setSnapshot(snapshot).build();
+    }
+
+    ProducerIdentity producer() {
+        return ProducerIdentity.of(stored.getProducer());
+    }
+
+    Optional<ProducerIdentity> predecessor() {
+        return stored.hasPredecessor() ? Optional.of(ProducerIdentity.of(stored.getPredecessor())) : Optional.empty();
+    }
+
+    Owner owner() {
+        return new Owner(stored.getOwner(), stored.getOwnerExempt());
+    }
+
+    StoredTransaction transaction() {
+        return stored.getTransaction();
+    }
+
+    boolean isOpen() {
+        return transaction().getStatus() == Status.ONGOING;
+    }
+
+    boolean isCommitting() {
+        return transaction().getStatus() == Status.PREPARE_COMMIT;
+    }
+
+    /** Returns whether the outcome is decided, and markers are being written. */
+    boolean isCompleting() {
+        return isCommitting() || transaction().getStatus() == Status.PREPARE_ABORT;
+    }
+
+    boolean isInProgress() {
+        return isOpen() || isCompleting();
     }
 
     /** Returns whether this is the identity that may write and end transactions. */
     boolean isCurrent(ProducerIdentity identity) {
-        return producer.equals(identity) && identity.isUsable();
+        return producer().equals(identity) && identity.isUsable();
     }
 
     /** Returns whether the holder of an identity still owns the transactional id. */
     boolean isOwnedBy(ProducerIdentity identity) {
-        return producer.equals(identity) || predecessor.equals(Optional.of(identity));
+        return producer().equals(identity) || predecessor().equals(Optional.of(identity));
     }
 
     /** Returns the outcome of the latest transaction that ended, if it had this identity. */
-    Optional<TransactionOutcome> outcomeOf(ProducerIdentity identity) {
-        return lastEnded.filter(ended -> ended.producer().equals(identity)).map(EndedTransaction::outcome);
+    Optional<Outcome> outcomeOf(ProducerIdentity identity) {
+        StoredEndedTransaction ended = stored.getLastEnded();
+        boolean matches = stored.hasLastEnded() && identity.equals(ProducerIdentity.of(ended.getProducer()));
+        return matches ? Optional.of(ended.getOutcome()) : Optional.empty();
     }
 
-    TransactionMetadata with(Transaction changed) {
-        return new TransactionMetadata(producer, predecessor, timeoutMillis, changed, lastEnded, damaged);
+    TransactionMetadata with(UnaryOperator<StoredTransactionalId.Builder> change) {
+        return new TransactionMetadata(change.apply(stored.toBuilder()).build(), participants);
     }
 
-    TransactionMetadata withProducer(ProducerIdentity next, Optional<ProducerIdentity> from, int nextTimeoutMillis) {
-        return new TransactionMetadata(next, from, nextTimeoutMillis, transaction, lastEnded, damaged);
+    TransactionMetadata with(StoredTransaction.Builder transaction) {
+        return with(it -> it.setTransaction(transaction));
     }
 
-    TransactionMetadata asDamaged() {
-        return new TransactionMetadata(producer, predecessor, timeoutMillis, transaction, lastEnded, true);
+    TransactionMetadata plus(Participants added) {
+        return new TransactionMetadata(stored, participants.plus(added));
+    }
+
+    TransactionMetadata initialized(ProducerIdentity next, TransactionCommand.Init init) {
+        return with(it -> it.setProducer(next.toMessage()).setTimeoutMillis(init.getTimeoutMillis()))
+                .with(it -> init.hasPrevious() ? it.setPredecessor(init.getPrevious()) : it.clearPredecessor());
+    }
+
+    TransactionMetadata opened(long wallMillis) {
+        return with(StoredTransaction.newBuilder()
+                .setStatus(Status.ONGOING)
+                .setNumber(transaction().getNumber() + 1)
+                .setProducer(stored.getProducer())
+                .setStartedAtMillis(wallMillis));
     }
 
     /** Ends the current producer's transaction. If that is empty, the previous one may still need its markers. */
-    TransactionMetadata ended(TransactionOutcome outcome, boolean bumpEpoch) {
-        boolean commit = outcome == TransactionOutcome.COMMITTED;
-        ProducerIdentity next = bumpEpoch ? producer.bumped() : producer;
-        Transaction after = transaction;
-        if (status() == TransactionStatus.ONGOING) {
-            after = transaction.prepared(commit, next);
-        } else if (!status().isCompleting()) {
-            after = transaction.finished(commit ? TransactionStatus.COMPLETE_COMMIT : TransactionStatus.COMPLETE_ABORT);
+    TransactionMetadata ended(Outcome outcome, boolean bumpEpoch) {
+        boolean commit = outcome == Outcome.COMMITTED;
+        ProducerIdentity next = bumpEpoch ? producer().bumped() : producer();
+        TransactionMetadata after = this;
+        if (isOpen()) {
+            after = prepared(commit ? Status.PREPARE_COMMIT : Status.PREPARE_ABORT, next);
+        } else if (!isCompleting()) {
+            after = finished(commit ? Status.COMPLETE_COMMIT : Status.COMPLETE_ABORT);
         }
-        return new TransactionMetadata(
-                next,
-                bumpEpoch ? Optional.of(producer) : predecessor,
-                timeoutMillis,
-                after,
-                Optional.of(new EndedTransaction(producer, outcome, bumpEpoch)),
-                damaged);
+        var ended = StoredEndedTransaction.newBuilder()
+                .setProducer(stored.getProducer())
+                .setOutcome(outcome)
+                .setBumpedEpoch(bumpEpoch);
+        return after.with(it -> it.setProducer(next.toMessage()).setLastEnded(ended))
+                .with(it -> bumpEpoch ? it.setPredecessor(stored.getProducer()) : it);
+    }
+
+    private TransactionMetadata prepared(Status decision, ProducerIdentity marker) {
+        return with(transaction().toBuilder().setStatus(decision).setProducer(marker.toMessage()));
     }
 
     /** Returns the state after all markers are committed. */
     TransactionMetadata completed() {
-        if (lastEnded.filter(ended -> isOwnedBy(ended.producer())).isEmpty()) {
-            return with(transaction.finished(TransactionStatus.EMPTY));
-        }
-        boolean commit = status() == TransactionStatus.PREPARE_COMMIT;
-        return with(
-                transaction.finished(commit ? TransactionStatus.COMPLETE_COMMIT : TransactionStatus.COMPLETE_ABORT));
+        ProducerIdentity writer = ProducerIdentity.of(stored.getLastEnded().getProducer());
+        Status complete = isCommitting() ? Status.COMPLETE_COMMIT : Status.COMPLETE_ABORT;
+        return finished(stored.hasLastEnded() && isOwnedBy(writer) ? complete : Status.EMPTY);
+    }
+
+    TransactionMetadata finished(Status status) {
+        return new TransactionMetadata(stored, Participants.NONE)
+                .with(transaction().toBuilder().setStatus(status).clearStartedAtMillis());
     }
 
     /**
      * Replaces damaged state. The lost records may have used epochs and numbers or decided an outcome, so the id gets a
-     * new producer id and reports no outcome. The known participants still get their markers.
+     * new producer id and reports no outcome. The known participants still get their markers, and a known decision
+     * stays as it is.
      */
-    TransactionMetadata reset(long producerId) {
-        TransactionMetadata fresh = initial(new ProducerIdentity(producerId, (short) 0), timeoutMillis);
-        if (status() == TransactionStatus.ONGOING) {
-            return fresh.with(transaction.prepared(false, transaction.producer().bumped()));
+    TransactionMetadata reset(ProducerIdentity next) {
+        TransactionMetadata fresh = initial(next, stored.getTimeoutMillis());
+        if (isInProgress()) {
+            fresh = fresh.with(transaction().toBuilder()).plus(participants);
         }
-        return status().isCompleting() ? fresh.with(transaction) : fresh;
+        ProducerIdentity writer = ProducerIdentity.of(transaction().getProducer());
+        return isOpen() ? fresh.prepared(Status.PREPARE_ABORT, writer.bumped()) : fresh;
+    }
+
+    /** Checks the step to the next state. It assumes nothing about this state, which may come from any log. */
+    void checkChange(String id, TransactionMetadata next) {
+        long opened = !isInProgress() && next.isOpen() ? 1 : 0;
+        check(next.transaction().getNumber() == transaction().getNumber() + opened, id, "numbers are consecutive");
+        boolean hasMoved = next.producer().producerId() != producer().producerId();
+        check(hasMoved || next.producer().epoch() >= producer().epoch(), id, "the epoch never falls");
+        if (isOpen()) {
+            boolean reportsCommit = next.outcomeOf(producer()).equals(Optional.of(Outcome.COMMITTED));
+            check(next.isInProgress() && next.participants.equals(participants), id, "each participant gets a marker");
+            check(next.isOpen() || next.isCommitting() == reportsCommit, id, "the markers match the reported outcome");
+        } else if (next.isInProgress() && opened == 0) {
+            boolean isUnchanged = next.transaction().equals(transaction()) && next.participants.equals(participants);
+            check(isUnchanged, id, "a decision is final");
+        }
     }
 }

@@ -6,16 +6,26 @@ import static io.millrace.coordinator.transaction.state.Rejections.rejectStaleWr
 import static io.millrace.coordinator.transaction.state.Rejections.rejected;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredTransaction;
+import io.millrace.coordinator.format.StoredTransaction.Status;
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
-import io.millrace.coordinator.transaction.state.TransactionMetadata.Transaction;
+import io.millrace.coordinator.transaction.state.DelayedRequests.OnFailover;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionState;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -40,15 +50,22 @@ import java.util.function.Supplier;
  * rejects the numbers up to its last marker therefore holds no write that a marker will not end.
  *
  * <p>A deposed coordinator must not report an outcome or fence a producer from its stale state. Such a reply always
- * follows a record, if necessary a {@link TransactionRecord.Barrier}. So does the reply to an add that shares
- * its epoch with earlier transactions. After that, a stale number is harmless, because its markers are committed.
+ * follows a record, if necessary a barrier. So does the reply to an add that shares its epoch with earlier
+ * transactions. After that, a stale number is harmless, because its markers are committed.
+ *
+ * <p>A violated invariant cannot change an outcome. The checks run before a record is written, and the runtime then
+ * discards the event's records, replies and markers. A damaged id keeps its durable decision, also through a reset.
  *
  * <p>Not thread-safe, except for {@link #load}.
  */
 public final class TransactionStateMachine
-        implements CoordinatorStateMachine<TransactionCommand, TransactionRecord, TransactionReply> {
+        implements CoordinatorStateMachine<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply> {
     static final int PAGE_SIZE = 200;
     private static final int EXPIRED_AT_ONCE_MAX = 1_000;
+    private static final TransactionReply PRODUCER_ID_NEEDED =
+            TransactionReply.newBuilder().setProducerIdNeeded(true).build();
+    private static final StoredTransactionRecord BARRIER =
+            StoredTransactionRecord.newBuilder().setBarrier(true).build();
 
     /**
      * The limits of one coordinator.
@@ -70,8 +87,9 @@ public final class TransactionStateMachine
      */
     public record Load(int inProgress, long oldestStartMillis) {}
 
-    /** The participants that have not committed their marker. A new coordinator starts with all of them. */
-    private record Unmarked(NavigableSet<PartitionKey> partitions, NavigableSet<String> groups) {}
+    /** The participants that have not committed the marker. A new coordinator starts with all of them. */
+    private record Unmarked(
+            TransactionMarker marker, NavigableSet<PartitionKey> partitions, NavigableSet<String> groups) {}
 
     private final TransactionTable table;
     private final TransactionCapacities capacities;
@@ -80,9 +98,13 @@ public final class TransactionStateMachine
     /** The wall clock minus the monotonic clock at loading. Later jumps of the wall clock have no effect. */
     private final long wallOffsetMillis;
 
+    /** When an open transaction times out, or an idle id expires. A completing or damaged id has no deadline. */
     private final TimeIndex deadlines = new TimeIndex();
+    /** Has exactly the ids with a transaction in progress. */
     private final TimeIndex starts = new TimeIndex();
+    /** Has exactly the undamaged ids that are completing. Requests wait only for these ids. */
     private final Map<String, Unmarked> unmarked = new HashMap<>();
+
     private final DelayedRequests delayed = new DelayedRequests();
     private boolean resumed;
     private volatile Load load = new Load(0, 0);
@@ -90,7 +112,8 @@ public final class TransactionStateMachine
     // The event that is being handled, and its output.
     private long nowMillis;
     private Owner caller = Owner.NONE;
-    private final List<TransactionRecord> records = new ArrayList<>();
+    private OptionalLong spareId = OptionalLong.empty();
+    private final List<KeyedRecord<StoredTransactionRecord>> records = new ArrayList<>();
     private final List<StateChange.Completion<TransactionReply>> completions = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
     private Optional<Decision.Deferral> deferral = Optional.empty();
@@ -121,82 +144,80 @@ public final class TransactionStateMachine
     }
 
     @Override
-    public Decision<TransactionRecord, TransactionReply> handle(TransactionCommand command, long nowMillis) {
+    public Decision<KeyedRecord<StoredTransactionRecord>, TransactionReply> handle(
+            TransactionCommand command, long nowMillis) {
         return handle(command, Owner.NONE, nowMillis);
     }
 
     @Override
-    public Decision<TransactionRecord, TransactionReply> handle(
+    public Decision<KeyedRecord<StoredTransactionRecord>, TransactionReply> handle(
             TransactionCommand command, Owner caller, long nowMillis) {
         this.caller = caller;
         this.nowMillis = nowMillis;
+        spareId = command.hasSpareProducerId() ? OptionalLong.of(command.getSpareProducerId()) : OptionalLong.empty();
         deferral = Optional.empty();
         TransactionReply reply = dispatch(command);
         return new Decision<>(takeChange(), reply, deferral);
     }
 
     private TransactionReply dispatch(TransactionCommand command) {
-        if (command instanceof TransactionCommand.Add add) {
-            TransactionReply reply = withState(add.id(), state -> add(add, state));
-            return add.sharesEpoch() && deferral.isEmpty()
-                    ? confirmed(add.id(), reply)
-                    : confirmedIfRejected(add.id(), reply);
-        } else if (command instanceof TransactionCommand.MarkerWritten written) {
-            onMarkerWritten(written);
-            return new TransactionReply.Acknowledged();
-        } else if (command instanceof TransactionCommand.End end) {
-            return confirmed(end.id(), withState(end.id(), state -> end(end, state)));
-        } else if (command instanceof TransactionCommand.Verify verify) {
-            return confirmedIfRejected(verify.id(), withState(verify.id(), state -> verify(verify, state)));
-        } else if (command instanceof TransactionCommand.Init init) {
-            boolean isNew = table.get(init.id()) == null;
-            return confirmed(init.id(), isNew ? create(init) : withState(init.id(), state -> init(init, state)));
-        } else if (command instanceof TransactionCommand.ForceAbort abort) {
-            return confirmed(abort.id(), forceAbort(abort));
-        } else if (command instanceof TransactionCommand.CheckParticipations check) {
-            var reply = new TransactionReply.Checked(Participation.statusesOf(check.participations(), table));
-            return confirmed("orphan-check", reply); // a barrier needs a key, but changes no id
-        } else if (command instanceof TransactionCommand.Describe describe) {
-            return describe(describe.id());
-        } else if (command instanceof TransactionCommand.ListIds list) {
-            List<TransactionSummary> page = table.all().tailMap(list.after(), false).entrySet().stream()
-                    .limit(PAGE_SIZE)
-                    .map(entry -> summary(entry.getKey(), entry.getValue(), Participants.NONE))
-                    .toList();
-            return new TransactionReply.Listed(page, page.size() == PAGE_SIZE);
-        }
-        throw new IllegalStateException("unexpected command: " + command);
+        String id = command.getId();
+        return switch (command.getTypeCase()) {
+            case INIT -> {
+                TransactionCommand.Init init = command.getInit();
+                yield confirmed(id, table.get(id) == null ? create(id, init) : withState(id, it -> init(id, init, it)));
+            }
+            case ADD -> {
+                TransactionCommand.Add add = command.getAdd();
+                TransactionReply reply = withState(id, state -> add(id, add, state));
+                yield add.getSharesEpoch() && deferral.isEmpty()
+                        ? confirmed(id, reply)
+                        : confirmedIfRejected(id, reply);
+            }
+            case VERIFY -> confirmedIfRejected(id, withState(id, state -> verify(id, command.getVerify(), state)));
+            case END -> confirmed(id, withState(id, state -> end(id, command.getEnd(), state)));
+            case FORCE_ABORT -> confirmed(id, forceAbort(id));
+            case DESCRIBE -> describe(id);
+            case LIST_IDS -> list(command.getListIds().getAfter());
+            case CHECK_PARTICIPATIONS -> {
+                var reply =
+                        TransactionReply.newBuilder().setChecked(table.statusesOf(command.getCheckParticipations()));
+                yield confirmed("orphan-check", reply.build()); // a barrier needs a key, but changes no id
+            }
+            case TYPE_NOT_SET -> rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator"));
+        };
     }
 
     private TransactionReply withState(String id, Function<TransactionMetadata, TransactionReply> handler) {
         TransactionMetadata state = table.get(id);
         if (state == null) {
             return rejected(new ApiError.UnknownTransactionalId(id));
-        } else if (state.damaged()) {
+        } else if (state.stored().getDamaged()) {
             return rejected(new ApiError.CoordinatorUnavailable(
                     "the stored state of the transactional id is damaged; reset it with `millrace transaction abort`"));
         }
         return handler.apply(state);
     }
 
+    /** Makes the reply wait for a write, which a deposed coordinator cannot commit. */
     private TransactionReply confirmed(String id, TransactionReply reply) {
-        if (records.isEmpty() && !id.isEmpty() && !(reply instanceof TransactionReply.ProducerIdNeeded)) {
-            records.add(new TransactionRecord.Barrier(id));
+        if (records.isEmpty() && !id.isEmpty() && !reply.hasProducerIdNeeded()) {
+            records.add(new KeyedRecord<>(id, BARRIER));
         }
         return reply;
     }
 
     private TransactionReply confirmedIfRejected(String id, TransactionReply reply) {
-        return reply instanceof TransactionReply.Rejected && deferral.isEmpty() ? confirmed(id, reply) : reply;
+        return reply.hasRejected() && deferral.isEmpty() ? confirmed(id, reply) : reply;
     }
 
     // Producers.
 
-    private TransactionReply create(TransactionCommand.Init init) {
+    private TransactionReply create(String id, TransactionCommand.Init init) {
         var limit = new ApiError.TransactionLimitReached("transactional ids per coordinator", limits.idsMax());
         Optional<ApiError> full = capacities.ids.check(caller, 1, limit);
         Optional<String> evicted = full.flatMap(error -> capacities.evictable(caller, wallMillis()));
-        if (init.id().isEmpty()) {
+        if (id.isEmpty()) {
             return rejected(new ApiError.InvalidRequest("transactional_id", "must not be empty"));
         } else if (full.isPresent() && evicted.isEmpty()) {
             // Clients retry the first error, and an idle id can be evicted within a minute.
@@ -205,64 +226,60 @@ public final class TransactionStateMachine
                             ? new ApiError.CoordinatorUnavailable(
                                     "it has too many transactional ids, and all were used in the last minute")
                             : full.get());
-        } else if (init.spareProducerId() == TransactionCommand.NO_SPARE) {
-            return new TransactionReply.ProducerIdNeeded();
+        } else if (spareId.isEmpty()) {
+            return PRODUCER_ID_NEEDED;
         }
         evicted.ifPresent(this::forget);
-        ProducerIdentity producer = new ProducerIdentity(init.spareProducerId(), (short) 0);
-        store(
-                init.id(),
-                TransactionMetadata.initial(producer, init.timeoutMillis())
-                        .withProducer(producer, init.previous(), init.timeoutMillis()));
-        return new TransactionReply.Initialized(producer);
+        ProducerIdentity producer = new ProducerIdentity(spareId.getAsLong(), (short) 0);
+        store(id, TransactionMetadata.initial(producer, init.getTimeoutMillis()).initialized(producer, init));
+        return TransactionReply.newBuilder()
+                .setInitialized(producer.toMessage())
+                .build();
     }
 
-    private TransactionReply init(TransactionCommand.Init init, TransactionMetadata state) {
-        String id = init.id();
-        Optional<ProducerIdentity> previous = init.previous();
-        boolean isOpen = state.status() == TransactionStatus.ONGOING;
+    private TransactionReply init(String id, TransactionCommand.Init init, TransactionMetadata state) {
+        Optional<ProducerIdentity> previous =
+                init.hasPrevious() ? Optional.of(ProducerIdentity.of(init.getPrevious())) : Optional.empty();
         // The caller has missed an epoch bump. It gets that epoch, unless a transaction has used it.
         boolean isRepeated = previous.isPresent()
                 && previous.equals(state.predecessor())
-                && !isOpen
+                && !state.isOpen()
                 && state.outcomeOf(state.producer()).isEmpty();
         if (previous.isPresent() && !isRepeated && !state.isCurrent(previous.get())) {
             return rejected(new ApiError.TransactionFenced(id));
         }
         ProducerIdentity next =
-                (isRepeated ? state.producer() : state.producer().bumped()).usableWith(init.spareProducerId());
+                (isRepeated ? state.producer() : state.producer().bumped()).usableWith(spareId);
         if (next == null) {
-            return new TransactionReply.ProducerIdNeeded();
+            return PRODUCER_ID_NEEDED;
         }
         TransactionMetadata after = state;
-        if (isOpen) {
-            after = decide(
-                    state,
-                    previous.isPresent() ? TransactionOutcome.ABORTED_BY_CLIENT : TransactionOutcome.ABORTED_BY_FENCING,
-                    true);
-        } else if (!state.status().isCompleting()) {
-            after = state.with(state.transaction().finished(TransactionStatus.EMPTY));
+        if (state.isOpen()) {
+            after = decide(state, previous.isPresent() ? Outcome.ABORTED_BY_CLIENT : Outcome.ABORTED_BY_FENCING, true);
+        } else if (!state.isCompleting()) {
+            after = state.finished(Status.EMPTY);
         }
-        store(id, after.withProducer(next, previous, init.timeoutMillis()));
-        TransactionReply reply = new TransactionReply.Initialized(next);
+        store(id, after.initialized(next, init));
+        TransactionReply reply =
+                TransactionReply.newBuilder().setInitialized(next.toMessage()).build();
         return unmarked.containsKey(id) ? retryLater(id, () -> reply) : reply;
     }
 
     // Open transactions.
 
-    private TransactionReply add(TransactionCommand.Add add, TransactionMetadata state) {
-        String id = add.id();
-        Transaction transaction = state.transaction();
-        boolean isOpen = state.status() == TransactionStatus.ONGOING;
-        if (!state.isCurrent(add.producer())) {
-            return rejectStaleWrite(id, add.producer(), state);
-        } else if (state.status().isCompleting()) {
-            return retryLater(id, () -> withState(id, later -> add(add, later)));
-        } else if (isOpen && transaction.participants().containsAll(add.participants())) {
-            return new TransactionReply.Added(transaction.number());
+    private TransactionReply add(String id, TransactionCommand.Add add, TransactionMetadata state) {
+        ProducerIdentity producer = ProducerIdentity.of(add.getProducer());
+        Participants added = Participants.of(add.getParticipants());
+        if (!state.isCurrent(producer)) {
+            return rejectStaleWrite(id, producer, state);
+        } else if (state.isCompleting()) {
+            // The producer may be fenced during the wait, so all checks run again.
+            return retryLater(id, () -> withState(id, later -> add(id, add, later)));
+        } else if (state.isOpen() && state.participants().containsAll(added)) {
+            return numberOf(state);
         }
-        Participants all = transaction.participants().plus(add.participants());
-        Optional<ApiError> full = capacities.checkGrowth(id, transaction.participants(), all);
+        Participants all = state.participants().plus(added);
+        Optional<ApiError> full = capacities.checkGrowth(state, all);
         if (all.partitions().size() > limits.partitionsMax()) {
             return rejected(
                     new ApiError.TransactionLimitReached("partitions in a transaction", limits.partitionsMax()));
@@ -270,123 +287,125 @@ public final class TransactionStateMachine
             return rejected(new ApiError.TransactionLimitReached("groups in a transaction", limits.groupsMax()));
         } else if (full.isPresent()) {
             return rejected(full.get());
-        } else if (isOpen) {
-            write(new TransactionRecord.ParticipantsAdded(id, add.participants()));
-            return new TransactionReply.Added(transaction.number());
+        } else if (state.isOpen()) {
+            var record = StoredTransactionRecord.newBuilder().setParticipantsAdded(added.toMessage());
+            write(id, record.build());
+            return numberOf(state);
         }
-        long number = transaction.number() + 1;
-        store(id, state.with(new Transaction(TransactionStatus.ONGOING, number, add.producer(), wallMillis(), all)));
-        return new TransactionReply.Added(number);
+        TransactionMetadata opened = state.opened(wallMillis()).plus(added);
+        store(id, opened);
+        return numberOf(opened);
     }
 
-    private static TransactionReply verify(TransactionCommand.Verify verify, TransactionMetadata state) {
-        if (!state.isCurrent(verify.producer())) {
-            return rejectStaleWrite(verify.id(), verify.producer(), state);
-        } else if (state.status() != TransactionStatus.ONGOING) {
-            return invalid(verify.id(), "no transaction is open");
-        } else if (!state.transaction().participants().containsAll(verify.participants())) {
-            return invalid(verify.id(), "the partition or group has not been added to the transaction");
+    private static TransactionReply verify(String id, TransactionCommand.Verify verify, TransactionMetadata state) {
+        ProducerIdentity producer = ProducerIdentity.of(verify.getProducer());
+        if (!state.isCurrent(producer)) {
+            return rejectStaleWrite(id, producer, state);
+        } else if (!state.isOpen()) {
+            return invalid(id, "no transaction is open");
+        } else if (!state.participants().containsAll(Participants.of(verify.getParticipants()))) {
+            return invalid(id, "the partition or group has not been added to the transaction");
         }
-        return new TransactionReply.Added(state.transaction().number());
+        return numberOf(state);
+    }
+
+    private static TransactionReply numberOf(TransactionMetadata state) {
+        long number = state.transaction().getNumber();
+        return TransactionReply.newBuilder().setTransactionNumber(number).build();
     }
 
     // Ending transactions.
 
-    private TransactionReply end(TransactionCommand.End end, TransactionMetadata state) {
-        String id = end.id();
-        boolean isCurrent = state.isCurrent(end.producer());
-        boolean isNew = isCurrent && (state.status() == TransactionStatus.ONGOING || end.bumpEpoch());
+    private TransactionReply end(String id, TransactionCommand.End end, TransactionMetadata state) {
+        ProducerIdentity producer = ProducerIdentity.of(end.getProducer());
+        boolean isCurrent = state.isCurrent(producer);
+        // In a shared epoch, the end of an empty transaction cannot be distinguished from a retry.
+        boolean isNew = isCurrent && (state.isOpen() || end.getBumpEpoch());
         if (!isNew) {
-            TransactionOutcome outcome = state.outcomeOf(end.producer()).orElse(null);
+            Outcome outcome = state.outcomeOf(producer).orElse(null);
             if (outcome == null) {
                 return isCurrent ? invalid(id, "no transaction is open") : rejected(new ApiError.TransactionFenced(id));
-            } else if (end.commit() && !end.bumpEpoch() && !isCurrent && outcome != TransactionOutcome.COMMITTED) {
+            } else if (end.getCommit() && !end.getBumpEpoch() && !isCurrent && outcome != Outcome.COMMITTED) {
                 // The epoch was shared. This may be a repeated commit, and a late add opened the aborted transaction.
                 return rejected(new ApiError.TransactionFenced(id));
-            } else if (outcome == TransactionOutcome.ABORTED_BY_FENCING
-                    || end.commit() != (outcome == TransactionOutcome.COMMITTED)) {
+            } else if (outcome == Outcome.ABORTED_BY_FENCING || end.getCommit() != (outcome == Outcome.COMMITTED)) {
                 return rejectEnded(id, outcome);
             }
         }
-        Optional<ProducerIdentity> next = Optional.empty();
-        if (state.isOwnedBy(end.producer())) {
-            ProducerIdentity identity = (isNew && end.bumpEpoch()
-                            ? state.producer().bumped()
-                            : state.producer())
-                    .usableWith(end.spareProducerId());
+        var ended = TransactionReply.Ended.newBuilder();
+        if (state.isOwnedBy(producer)) {
+            ProducerIdentity next = isNew && end.getBumpEpoch() ? producer.bumped() : state.producer();
+            ProducerIdentity identity = next.usableWith(spareId);
             if (identity == null) {
-                return new TransactionReply.ProducerIdNeeded();
+                return PRODUCER_ID_NEEDED;
             } else if (isNew || !identity.equals(state.producer())) {
-                TransactionOutcome outcome =
-                        end.commit() ? TransactionOutcome.COMMITTED : TransactionOutcome.ABORTED_BY_CLIENT;
-                TransactionMetadata after = isNew ? decide(state, outcome, end.bumpEpoch()) : state;
-                store(id, after.withProducer(identity, after.predecessor(), after.timeoutMillis()));
+                Outcome outcome = end.getCommit() ? Outcome.COMMITTED : Outcome.ABORTED_BY_CLIENT;
+                TransactionMetadata after = isNew ? decide(state, outcome, end.getBumpEpoch()) : state;
+                store(id, after.with(it -> it.setProducer(identity.toMessage())));
             }
-            next = Optional.of(identity);
+            ended.setNext(identity.toMessage());
         }
-        TransactionReply reply = new TransactionReply.Ended(next);
-        if (end.awaitMarkers() && unmarked.containsKey(id)) {
-            deferral = delayed.add(id, false, nowMillis, () -> reply);
+        TransactionReply reply = TransactionReply.newBuilder().setEnded(ended).build();
+        if (end.getAwaitMarkers() && unmarked.containsKey(id)) {
+            deferral = delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> reply);
         }
         return reply;
     }
 
-    private TransactionReply forceAbort(TransactionCommand.ForceAbort abort) {
-        String id = abort.id();
+    private TransactionReply forceAbort(String id) {
         TransactionMetadata state = table.get(id);
         if (state == null) {
             return rejected(new ApiError.UnknownTransactionalId(id));
-        } else if (state.damaged()) {
-            if (!state.producer().canMoveTo(abort.spareProducerId())) {
-                return new TransactionReply.ProducerIdNeeded();
+        } else if (state.stored().getDamaged()) {
+            ProducerIdentity next = state.producer().movedTo(spareId);
+            if (next == null) {
+                return PRODUCER_ID_NEEDED;
             }
-            store(id, state.reset(abort.spareProducerId()));
-        } else if (state.status() == TransactionStatus.ONGOING) {
-            store(id, decide(state, TransactionOutcome.ABORTED_BY_OPERATOR, true));
+            store(id, state.reset(next));
+        } else if (state.isOpen()) {
+            store(id, decide(state, Outcome.ABORTED_BY_OPERATOR, true));
         } else {
             return invalid(id, "no transaction is open");
         }
         TransactionReply reply = describe(id);
         if (unmarked.containsKey(id)) {
-            deferral = delayed.add(id, false, nowMillis, () -> describe(id));
+            deferral = delayed.add(id, OnFailover.OUTCOME_UNKNOWN, nowMillis, () -> describe(id));
         }
         return reply;
     }
 
     /** Returns the state with an outcome. The caller must store it. */
-    private TransactionMetadata decide(TransactionMetadata state, TransactionOutcome outcome, boolean bumpEpoch) {
+    private TransactionMetadata decide(TransactionMetadata state, Outcome outcome, boolean bumpEpoch) {
         effects.add(new TransactionEffect.CountOutcome(outcome));
         return state.ended(outcome, bumpEpoch);
     }
 
-    private void sendMarkers(String id, Transaction transaction) {
-        Participants participants = transaction.participants();
-        TransactionMarker marker = new TransactionMarker(
-                transaction.producer().producerId(),
-                transaction.producer().epoch(),
-                transaction.number(),
-                transaction.status() == TransactionStatus.PREPARE_COMMIT);
-        String tenant = table.lastUse(id).owner().principal();
-        participants
-                .partitions()
-                .forEach(key -> effects.add(new TransactionEffect.PartitionMarker(id, key, marker, tenant)));
-        participants
-                .groups()
-                .forEach(group -> effects.add(new TransactionEffect.GroupMarker(id, group, marker, tenant)));
-        unmarked.put(id, new Unmarked(new TreeSet<>(participants.partitions()), new TreeSet<>(participants.groups())));
+    private void sendMarkers(String id, TransactionMetadata state) {
+        StoredTransaction decided = state.transaction();
+        ProducerIdentity sender = ProducerIdentity.of(decided.getProducer());
+        var marker =
+                new TransactionMarker(sender.producerId(), sender.epoch(), decided.getNumber(), state.isCommitting());
+        String tenant = state.owner().principal();
+        Participants all = state.participants();
+        all.partitions().forEach(key -> effects.add(new TransactionEffect.PartitionMarker(id, key, marker, tenant)));
+        all.groups().forEach(group -> effects.add(new TransactionEffect.GroupMarker(id, group, marker, tenant)));
+        unmarked.put(id, new Unmarked(marker, new TreeSet<>(all.partitions()), new TreeSet<>(all.groups())));
     }
 
-    private void onMarkerWritten(TransactionCommand.MarkerWritten written) {
+    @Override
+    public StateChange<KeyedRecord<StoredTransactionRecord>, TransactionReply> effectEnded(
+            Effect.Result result, long nowMillis) {
+        this.nowMillis = nowMillis;
+        var written = (TransactionEffect.MarkerWritten) result;
         TransactionMetadata state = table.get(written.id());
         Unmarked rest = unmarked.get(written.id());
-        if (state != null
-                && rest != null
-                && state.transaction().number() == written.transactionNumber()
-                && state.transaction().producer().producerId() == written.producerId()) {
+        // A late result for an earlier transaction must not count for this one.
+        if (state != null && rest != null && rest.marker().equals(written.marker())) {
             written.participants().partitions().forEach(rest.partitions()::remove);
             written.participants().groups().forEach(rest.groups()::remove);
             completeIfMarked(written.id(), state);
         }
+        return takeChange();
     }
 
     private void completeIfMarked(String id, TransactionMetadata state) {
@@ -403,7 +422,7 @@ public final class TransactionStateMachine
 
     /** Defers a request until the markers are committed, and returns its reply in case that takes too long. */
     private TransactionReply retryLater(String id, Supplier<TransactionReply> resume) {
-        deferral = delayed.add(id, true, nowMillis, resume);
+        deferral = delayed.add(id, OnFailover.REPEAT, nowMillis, resume);
         return rejected(new ApiError.ConcurrentTransactions(id));
     }
 
@@ -415,41 +434,46 @@ public final class TransactionStateMachine
             return rejected(new ApiError.UnknownTransactionalId(id));
         }
         Unmarked rest = unmarked.get(id);
-        return new TransactionReply.Described(summary(
-                id,
-                state,
-                rest == null
-                        ? state.transaction().participants()
-                        : new Participants(rest.partitions(), rest.groups())));
+        Participants shown = rest == null ? state.participants() : new Participants(rest.partitions(), rest.groups());
+        var described = TransactionReply.Described.newBuilder()
+                .setOverview(overview(id, state))
+                .setParticipants(shown.toMessage());
+        return TransactionReply.newBuilder().setDescribed(described).build();
     }
 
-    private TransactionSummary summary(String id, TransactionMetadata state, Participants participants) {
-        long openMillis = state.status().isInProgress()
-                ? wallMillis() - state.transaction().startedAtMillis()
-                : 0;
-        return new TransactionSummary(
-                id,
-                state.status(),
-                state.producer().producerId(),
-                state.producer().epoch(),
-                state.timeoutMillis(),
-                Math.max(0, openMillis),
-                participants,
-                brokerId);
+    private TransactionReply list(String after) {
+        var page = TransactionReply.Listed.newBuilder();
+        table.all().tailMap(after, false).entrySet().stream()
+                .limit(PAGE_SIZE)
+                .forEach(entry -> page.addTransactions(overview(entry.getKey(), entry.getValue())));
+        page.setMore(page.getTransactionsCount() == PAGE_SIZE);
+        return TransactionReply.newBuilder().setListed(page).build();
+    }
+
+    private TransactionDescription.Builder overview(String id, TransactionMetadata state) {
+        StoredTransaction transaction = state.transaction();
+        return TransactionDescription.newBuilder()
+                .setTransactionalId(id)
+                .setState(TransactionState.valueOf("TRANSACTION_STATE_" + transaction.getStatus()))
+                .setProducerId(state.producer().producerId())
+                .setProducerEpoch(state.producer().epoch())
+                .setTimeoutMillis(state.stored().getTimeoutMillis())
+                .setOpenMillis(state.isInProgress() ? Math.max(0, wallMillis() - transaction.getStartedAtMillis()) : 0)
+                .setCoordinator(brokerId);
     }
 
     // Loading, deadlines and checkpoints.
 
     @Override
-    public StateChange<TransactionRecord, TransactionReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
+    public StateChange<KeyedRecord<StoredTransactionRecord>, TransactionReply> metadataChanged(
+            ClusterMetadata metadata, long nowMillis) {
         this.nowMillis = nowMillis;
         if (!resumed) {
             resumed = true;
             new TreeMap<>(table.all()).forEach((id, state) -> {
-                if (state.status() == TransactionStatus.ONGOING
-                        && state.transaction().startedAtMillis() > wallMillis()) {
+                if (state.isOpen() && state.transaction().getStartedAtMillis() > wallMillis()) {
                     // The earlier coordinator's clock was ahead. Each later one would start the timeout again.
-                    store(id, state.with(state.transaction().startedAt(wallMillis())));
+                    store(id, state.with(state.transaction().toBuilder().setStartedAtMillis(wallMillis())));
                 } else {
                     track(id, state);
                 }
@@ -464,13 +488,13 @@ public final class TransactionStateMachine
     }
 
     @Override
-    public StateChange<TransactionRecord, TransactionReply> expire(long nowMillis) {
+    public StateChange<KeyedRecord<StoredTransactionRecord>, TransactionReply> expire(long nowMillis) {
         this.nowMillis = nowMillis;
         for (int i = 0; i < EXPIRED_AT_ONCE_MAX && nextDeadlineMillis().orElse(Long.MAX_VALUE) <= nowMillis; i++) {
             String id = deadlines.earliest().orElseThrow().id();
             TransactionMetadata state = Objects.requireNonNull(table.get(id));
-            if (state.status() == TransactionStatus.ONGOING) {
-                store(id, decide(state, TransactionOutcome.ABORTED_BY_TIMEOUT, true));
+            if (state.isOpen()) {
+                store(id, decide(state, Outcome.ABORTED_BY_TIMEOUT, true));
             } else {
                 forget(id);
             }
@@ -484,53 +508,63 @@ public final class TransactionStateMachine
     }
 
     @Override
-    public List<TransactionRecord> snapshot(String id) {
+    public List<KeyedRecord<StoredTransactionRecord>> snapshot(String id) {
         TransactionMetadata state = table.get(id);
-        return state == null ? List.of() : List.of(new TransactionRecord.Snapshot(id, state, table.lastUse(id)));
+        return state == null ? List.of() : List.of(new KeyedRecord<>(id, state.toSnapshot()));
     }
 
     /** Deletes an idle id. Its producer cannot open a transaction, because the id gets a new producer id next time. */
     private void forget(String id) {
-        write(new TransactionRecord.Tombstone(id));
+        InvariantViolation.check(!Objects.requireNonNull(table.get(id)).isInProgress(), id, "only idle ids expire");
+        write(id, StoredTransactionRecord.newBuilder().setTombstone(true).build());
         deadlines.remove(id);
     }
 
     private void store(String id, TransactionMetadata state) {
-        Owner owner = table.get(id) == null ? caller : table.lastUse(id).owner();
-        write(new TransactionRecord.Snapshot(id, state, new TransactionRecord.LastUse(owner, wallMillis())));
-        track(id, state);
+        TransactionMetadata before = table.get(id);
+        if (before != null && !before.stored().getDamaged()) {
+            before.checkChange(id, state);
+            InvariantViolation.check(state.isCompleting() || !unmarked.containsKey(id), id, "no marker is left out");
+        }
+        Owner owner = before == null ? caller : before.owner();
+        TransactionMetadata used = state.with(it -> it.setOwner(owner.principal())
+                .setOwnerExempt(owner.exempt() && !owner.equals(Owner.NONE))
+                .setUsedAtMillis(wallMillis()));
+        write(id, used.toSnapshot());
+        track(id, used);
     }
 
-    private void write(TransactionRecord record) {
+    private void write(String id, StoredTransactionRecord value) {
+        var record = new KeyedRecord<>(id, value);
         capacities.apply(record);
         records.add(record);
     }
 
     /** Schedules the timeout, sends the markers or schedules the expiration. Does none of these for a damaged id. */
     private void track(String id, TransactionMetadata state) {
-        long startMillis = state.transaction().startedAtMillis() - wallOffsetMillis;
-        if (state.status().isInProgress()) {
+        long startMillis = state.transaction().getStartedAtMillis() - wallOffsetMillis;
+        if (state.isInProgress()) {
             starts.put(id, startMillis);
         } else {
             starts.remove(id);
         }
-        if (state.damaged()) {
+        if (state.stored().getDamaged()) {
             return;
-        } else if (state.status() == TransactionStatus.ONGOING) {
-            deadlines.put(id, startMillis + state.timeoutMillis());
-        } else if (!state.status().isCompleting()) {
+        } else if (state.isOpen()) {
+            deadlines.put(id, startMillis + state.stored().getTimeoutMillis());
+        } else if (!state.isCompleting()) {
             deadlines.put(id, nowMillis + limits.idExpirationMillis());
         } else if (!unmarked.containsKey(id)) {
             deadlines.remove(id);
-            sendMarkers(id, state.transaction());
+            sendMarkers(id, state);
             completeIfMarked(id, state);
         }
     }
 
-    private StateChange<TransactionRecord, TransactionReply> takeChange() {
+    private StateChange<KeyedRecord<StoredTransactionRecord>, TransactionReply> takeChange() {
         load = new Load(
                 starts.size(), starts.earliest().map(TimeIndex.Entry::millis).orElse(0L));
-        StateChange<TransactionRecord, TransactionReply> change = new StateChange<>(records, completions, effects);
+        var change = new StateChange<>(records, completions, effects);
         records.clear();
         completions.clear();
         effects.clear();

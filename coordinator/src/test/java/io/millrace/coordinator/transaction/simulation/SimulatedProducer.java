@@ -1,5 +1,14 @@
 package io.millrace.coordinator.transaction.simulation;
 
+import static io.millrace.coordinator.transaction.TransactionMessages.NO_SPARE;
+import static io.millrace.coordinator.transaction.TransactionMessages.addCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.endCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.errorOf;
+import static io.millrace.coordinator.transaction.TransactionMessages.initCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.verifyCommand;
+
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.group.state.GroupCommand;
 import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
@@ -7,8 +16,6 @@ import io.millrace.coordinator.simulation.SimulatedNetwork;
 import io.millrace.coordinator.simulation.SimulatedNetwork.Delivery;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.coordinator.transaction.state.TransactionCommand;
-import io.millrace.coordinator.transaction.state.TransactionReply;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
@@ -82,7 +89,7 @@ final class SimulatedProducer {
 
     /** Repeats a command until the reply is final, with a spare producer id if the coordinator needs one. */
     private void ask(Delivery delivery, Function<Long, TransactionCommand> command, Consumer<TransactionReply> next) {
-        ask(delivery, command, TransactionCommand.NO_SPARE, next);
+        ask(delivery, command, NO_SPARE, next);
     }
 
     private void ask(
@@ -96,12 +103,11 @@ final class SimulatedProducer {
                 respond -> cluster.transactions.handle(sent, respond),
                 result -> then(() -> {
                     TransactionReply reply = result.orElse(null);
-                    if (reply instanceof TransactionReply.ProducerIdNeeded) {
+                    if (reply != null && reply.hasProducerIdNeeded()) {
                         ask(delivery, command, cluster.nextProducerId(), next);
                     } else if (reply == null
-                            || (reply instanceof TransactionReply.Rejected rejected
-                                    && rejected.error() instanceof ApiError.ConcurrentTransactions)) {
-                        ask(delivery, command, TransactionCommand.NO_SPARE, next);
+                            || (reply.hasRejected() && errorOf(reply) instanceof ApiError.ConcurrentTransactions)) {
+                        ask(delivery, command, NO_SPARE, next);
                     } else {
                         next.accept(reply);
                     }
@@ -111,10 +117,10 @@ final class SimulatedProducer {
     private void init(Optional<ProducerIdentity> previous) {
         ask(
                 Delivery.REPEATED,
-                spare -> new TransactionCommand.Init(id, TransactionSimulation.TIMEOUT_MILLIS, previous, spare),
+                spare -> initCommand(id, TransactionSimulation.TIMEOUT_MILLIS, previous, spare),
                 reply -> {
-                    if (reply instanceof TransactionReply.Initialized initialized) {
-                        use(initialized.producer());
+                    if (reply.hasInitialized()) {
+                        use(ProducerIdentity.of(reply.getInitialized()));
                         fetchPosition();
                     } else {
                         stop();
@@ -177,8 +183,8 @@ final class SimulatedProducer {
                 write.run();
                 return;
             }
-            ask(Delivery.REPEATED, spare -> new TransactionCommand.Add(id, producer, participant, true), reply -> {
-                if (!(reply instanceof TransactionReply.Added)) {
+            ask(Delivery.REPEATED, spare -> addCommand(id, producer, participant, true), reply -> {
+                if (!reply.hasTransactionNumber()) {
                     fail();
                 } else if (!ending) {
                     write.run();
@@ -256,8 +262,8 @@ final class SimulatedProducer {
                 return;
             }
             Consumer<TransactionReply> onNumber = reply -> {
-                if (reply instanceof TransactionReply.Added added) {
-                    send.accept(added.transactionNumber());
+                if (reply.hasTransactionNumber()) {
+                    send.accept(reply.getTransactionNumber());
                 } else {
                     fail();
                 }
@@ -265,7 +271,7 @@ final class SimulatedProducer {
             if (protocol == Protocol.V1) {
                 verify(participant, onNumber);
             } else {
-                ask(Delivery.REPEATED, spare -> new TransactionCommand.Add(id, producer, participant), onNumber);
+                ask(Delivery.REPEATED, spare -> addCommand(id, producer, participant), onNumber);
             }
         }
 
@@ -274,8 +280,7 @@ final class SimulatedProducer {
                     Delivery.ONCE,
                     respond -> {
                         if (!ending) {
-                            cluster.transactions.read(
-                                    new TransactionCommand.Verify(id, producer, participant), respond);
+                            cluster.transactions.read(verifyCommand(id, producer, participant), respond);
                         }
                     },
                     result -> then(() -> result.ifPresentOrElse(next, this::fail)));
@@ -318,28 +323,26 @@ final class SimulatedProducer {
             boolean bumpsEpoch = protocol != Protocol.V1;
             ask(
                     bumpsEpoch ? Delivery.REPEATED : Delivery.IN_TIME,
-                    spare -> new TransactionCommand.End(
-                            id, producer, commit, bumpsEpoch, protocol == Protocol.PLAIN, spare),
+                    spare -> endCommand(id, producer, commit, bumpsEpoch, protocol == Protocol.PLAIN, spare),
                     reply -> onEnded(commit, reply));
         }
 
         private void onEnded(boolean commit, TransactionReply reply) {
-            if (reply instanceof TransactionReply.Ended ended) {
+            if (reply.hasEnded()) {
                 if (commit) {
                     checker.report(attempt, TransactionChecker.Outcome.COMMITTED);
                     position += advances ? 1 : 0;
                 }
-                ended.next()
-                        .ifPresentOrElse(
-                                next -> {
-                                    use(next);
-                                    // An idle producer gives the late writes of an aborted transaction time to arrive.
-                                    network.within(
-                                            unfinished > 0 && network.fault(0.7) ? 1_000 : 1,
-                                            () -> then(() -> new Transaction().start()));
-                                },
-                                SimulatedProducer.this::stop);
-            } else if (commit && ((TransactionReply.Rejected) reply).error() instanceof ApiError.TransactionAborted) {
+                if (reply.getEnded().hasNext()) {
+                    use(ProducerIdentity.of(reply.getEnded().getNext()));
+                    // An idle producer gives the late writes of an aborted transaction time to arrive.
+                    network.within(
+                            unfinished > 0 && network.fault(0.7) ? 1_000 : 1,
+                            () -> then(() -> new Transaction().start()));
+                } else {
+                    stop();
+                }
+            } else if (commit && errorOf(reply) instanceof ApiError.TransactionAborted) {
                 end(false);
             } else {
                 init(Optional.of(producer)); // the outcome is unknown, so the position is read again

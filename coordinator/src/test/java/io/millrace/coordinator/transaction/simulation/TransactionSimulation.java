@@ -1,5 +1,17 @@
 package io.millrace.coordinator.transaction.simulation;
 
+import static io.millrace.coordinator.transaction.TransactionMessages.NO_SPARE;
+import static io.millrace.coordinator.transaction.TransactionMessages.barrierRecord;
+import static io.millrace.coordinator.transaction.TransactionMessages.checkCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.forceAbortCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.listIdsCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.snapshotRecord;
+
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionCommand.Participation;
+import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.group.GroupCoordinator;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.group.state.CoordinatorRecord;
@@ -7,31 +19,26 @@ import io.millrace.coordinator.group.state.GroupCommand;
 import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.simulation.RuntimeBug;
 import io.millrace.coordinator.simulation.SimulatedCoordinator;
 import io.millrace.coordinator.simulation.SimulatedNetwork;
 import io.millrace.coordinator.transaction.TransactionCoordinator;
 import io.millrace.coordinator.transaction.state.Participants;
-import io.millrace.coordinator.transaction.state.Participation;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
-import io.millrace.coordinator.transaction.state.TransactionCommand;
 import io.millrace.coordinator.transaction.state.TransactionEffect;
 import io.millrace.coordinator.transaction.state.TransactionMetadata;
-import io.millrace.coordinator.transaction.state.TransactionOutcome;
-import io.millrace.coordinator.transaction.state.TransactionRecord;
-import io.millrace.coordinator.transaction.state.TransactionReply;
 import io.millrace.coordinator.transaction.state.TransactionStateMachine;
-import io.millrace.coordinator.transaction.state.TransactionStatus;
 import io.millrace.node.security.Authorizer;
 import io.millrace.partition.producer.OpenTransaction;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.protocol.v1.TransactionState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
@@ -45,11 +52,15 @@ final class TransactionSimulation {
     private static final int FAULTS_MILLIS = 8_000;
     private static final int RECOVERY_MILLIS = 2 * SimulatedNetwork.DELAY_MILLIS_MAX + TIMEOUT_MILLIS;
     private static final List<String> IDS = List.of("a", "b", "c");
+    private static final List<TransactionState> IN_PROGRESS = List.of(
+            TransactionState.TRANSACTION_STATE_ONGOING,
+            TransactionState.TRANSACTION_STATE_PREPARE_COMMIT,
+            TransactionState.TRANSACTION_STATE_PREPARE_ABORT);
 
     final SimulatedNetwork network;
     final TransactionBug bug;
     final TransactionChecker checker = new TransactionChecker();
-    final SimulatedCoordinator<TransactionCommand, TransactionRecord, TransactionReply> transactions;
+    final SimulatedCoordinator<TransactionCommand, KeyedRecord<StoredTransactionRecord>, TransactionReply> transactions;
     final SimulatedCoordinator<GroupCommand, CoordinatorRecord, GroupReply> groups;
     final List<SimulatedPartition> partitions = new ArrayList<>();
     /** The latest process of each transactional id. */
@@ -107,10 +118,9 @@ final class TransactionSimulation {
         network.runFor(RECOVERY_MILLIS);
         partitions.forEach(SimulatedPartition::checkSettled);
         checker.checkSettled((GroupReply.Offsets) groups.inspect(new GroupCommand.FetchOffsets(GROUP, "", 0)));
-        var listed = (TransactionReply.Listed) transactions.inspect(new TransactionCommand.ListIds(""));
+        var listed = transactions.inspect(listIdsCommand("")).getListed();
         checker.require(
-                listed.transactions().stream()
-                        .noneMatch(summary -> summary.status().isInProgress()),
+                listed.getTransactionsList().stream().noneMatch(summary -> IN_PROGRESS.contains(summary.getState())),
                 "a transaction hangs in its coordinator",
                 listed);
     }
@@ -130,9 +140,7 @@ final class TransactionSimulation {
         network.faultEvery(faultInterval(), this::replaceProducer);
         network.faultEvery(
                 faultInterval(),
-                () -> transactions.handle(
-                        new TransactionCommand.ForceAbort(network.pick(IDS), TransactionCommand.NO_SPARE),
-                        reply -> {}));
+                () -> transactions.handle(forceAbortCommand(network.pick(IDS), NO_SPARE), reply -> {}));
         network.faultEvery(300, this::checkForOrphans);
         RecordBatchBuilder builder = new RecordBatchBuilder(1_024);
         var unused = builder.tryAppend(0, null, Bytes.utf8(TransactionChecker.NOT_IN_A_TRANSACTION), List.of());
@@ -145,14 +153,10 @@ final class TransactionSimulation {
     }
 
     /** Returns the state of an id that will need a new producer id during the run. */
-    private TransactionRecord nearLastEpoch(String id) {
+    private KeyedRecord<StoredTransactionRecord> nearLastEpoch(String id) {
         var producer = new ProducerIdentity(
                 nextProducerId(), (short) (ProducerIdentity.EPOCH_MAX - network.random.nextInt(12)));
-        var none = new TransactionMetadata.Transaction(TransactionStatus.EMPTY, 0, producer, 0, Participants.NONE);
-        return new TransactionRecord.Snapshot(
-                id,
-                new TransactionMetadata(producer, Optional.empty(), TIMEOUT_MILLIS, none, Optional.empty(), false),
-                TransactionRecord.LastUse.UNKNOWN);
+        return snapshotRecord(id, TransactionMetadata.initial(producer, TIMEOUT_MILLIS));
     }
 
     long nextProducerId() {
@@ -202,13 +206,13 @@ final class TransactionSimulation {
     }
 
     /** Writes a marker. Its retries continue even if the coordinator has been replaced. */
-    private void perform(Effect effect, Consumer<TransactionCommand> onResult) {
+    private void perform(Effect effect, Consumer<? super Effect.Result> onResult) {
         if (effect instanceof TransactionEffect.PartitionMarker write) {
             Bytes batch = write.marker().toBatch(0);
             network.<Boolean>callUntilDone(
                     respond -> partitions.get(write.partition().partition()).produce(batch, 0, respond), committed -> {
                         checker.require(committed, "a partition rejects a marker", write);
-                        write.result().ifPresent(onResult);
+                        onResult.accept(write.result());
                     });
         } else if (effect instanceof TransactionEffect.GroupMarker write) {
             TransactionMarker marker = write.marker();
@@ -216,9 +220,9 @@ final class TransactionSimulation {
                     write.group(), marker.producerId(), marker.transactionNumber(), marker.commit());
             network.<GroupReply>callUntilDone(respond -> groups.handle(end, respond), reply -> {
                 checker.require(reply instanceof GroupReply.Done, "a group rejects a marker", reply);
-                write.result().ifPresent(onResult);
+                onResult.accept(write.result());
             });
-        } else if (effect.equals(new TransactionEffect.CountOutcome(TransactionOutcome.ABORTED_BY_TIMEOUT))) {
+        } else if (effect.equals(new TransactionEffect.CountOutcome(Outcome.ABORTED_BY_TIMEOUT))) {
             timeouts++;
         }
     }
@@ -256,10 +260,9 @@ final class TransactionSimulation {
     }
 
     private void ifOrphaned(ProducerIdentity producer, Participants participant, Consumer<Boolean> resolve) {
-        var check = new TransactionCommand.CheckParticipations(List.of(new Participation(producer, participant)));
+        var check = checkCommand(producer, participant);
         network.<TransactionReply>callUntilDone(respond -> transactions.read(check, respond), reply -> {
-            Participation.Status status =
-                    ((TransactionReply.Checked) reply).statuses().get(0);
+            Participation.Status status = reply.getChecked().getStatuses(0);
             if (status != Participation.Status.IN_PROGRESS) {
                 network.within(100, () -> resolve.accept(status == Participation.Status.COMMITTED));
             }
@@ -277,7 +280,8 @@ final class TransactionSimulation {
                 bug == TransactionBug.FORGETS_MARKERS_IN_FAILOVER,
                 bug == TransactionBug.IGNORES_TIMEOUTS,
                 record -> bug == TransactionBug.REPORTS_ORPHANS_WHEN_DEPOSED
-                        && record instanceof TransactionRecord.Barrier,
+                        && record instanceof KeyedRecord<?> keyed
+                        && keyed.equals(barrierRecord(keyed.key())),
                 record -> bug == TransactionBug.FORGETS_PENDING_OFFSETS_IN_CHECKPOINTS
                         && record instanceof CoordinatorRecord.PendingOffset);
     }

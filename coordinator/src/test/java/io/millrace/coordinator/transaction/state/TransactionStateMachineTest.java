@@ -1,12 +1,33 @@
 package io.millrace.coordinator.transaction.state;
 
+import static io.millrace.coordinator.transaction.TransactionMessages.NO_SPARE;
+import static io.millrace.coordinator.transaction.TransactionMessages.addCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.barrierRecord;
+import static io.millrace.coordinator.transaction.TransactionMessages.checkCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.describeCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.endCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.endedReply;
+import static io.millrace.coordinator.transaction.TransactionMessages.errorOf;
+import static io.millrace.coordinator.transaction.TransactionMessages.forceAbortCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.initCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.initializedReply;
+import static io.millrace.coordinator.transaction.TransactionMessages.listIdsCommand;
+import static io.millrace.coordinator.transaction.TransactionMessages.snapshotRecord;
+import static io.millrace.coordinator.transaction.TransactionMessages.verifyCommand;
 import static io.millrace.coordinator.transaction.state.ProducerIdentity.EPOCH_MAX;
-import static io.millrace.coordinator.transaction.state.TransactionCommand.NO_SPARE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.StoredEndedTransaction.Outcome;
+import io.millrace.coordinator.format.StoredTransactionRecord;
+import io.millrace.coordinator.format.TransactionCommand;
+import io.millrace.coordinator.format.TransactionCommand.Participation;
+import io.millrace.coordinator.format.TransactionReply;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.coordinator.transaction.state.TransactionEffect.GroupMarker;
 import io.millrace.coordinator.transaction.state.TransactionEffect.PartitionMarker;
@@ -15,10 +36,13 @@ import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiError.TransactionAborted.Cause;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.TransactionMarker;
+import io.millrace.protocol.v1.TransactionDescription;
+import io.millrace.protocol.v1.TransactionState;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.LongFunction;
 import org.junit.jupiter.api.AfterEach;
@@ -39,11 +63,12 @@ class TransactionStateMachineTest {
     private static final Participants G = Participants.ofGroup("g");
     private static final TransactionReply FENCED = rejected(new ApiError.TransactionFenced(ID));
     private static final TransactionReply CONCURRENT = rejected(new ApiError.ConcurrentTransactions(ID));
-    private static final TransactionReply NEEDS_ID = new TransactionReply.ProducerIdNeeded();
+    private static final TransactionReply NEEDS_ID =
+            TransactionReply.newBuilder().setProducerIdNeeded(true).build();
 
-    private final List<TransactionRecord> log = new ArrayList<>();
+    private final List<KeyedRecord<StoredTransactionRecord>> log = new ArrayList<>();
     private final List<TransactionEffect> markers = new ArrayList<>();
-    private final List<TransactionOutcome> counted = new ArrayList<>();
+    private final List<Outcome> counted = new ArrayList<>();
     private final Map<Object, TransactionReply> completed = new HashMap<>();
     private TransactionTable table = new TransactionTable();
     private TransactionStateMachine machine = newMachine(0);
@@ -64,13 +89,13 @@ class TransactionStateMachineTest {
         apply(machine.metadataChanged(ClusterMetadata.EMPTY, now));
     }
 
-    private static TransactionTable replay(List<TransactionRecord> records) {
+    private static TransactionTable replay(List<KeyedRecord<StoredTransactionRecord>> records) {
         TransactionTable replayed = new TransactionTable();
         records.forEach(replayed::apply);
         return replayed;
     }
 
-    private void apply(StateChange<TransactionRecord, TransactionReply> change) {
+    private void apply(StateChange<KeyedRecord<StoredTransactionRecord>, TransactionReply> change) {
         log.addAll(change.records());
         change.completions().forEach(it -> completed.put(it.waitKey(), it.reply()));
         for (Effect effect : change.effects()) {
@@ -83,7 +108,7 @@ class TransactionStateMachineTest {
     }
 
     private TransactionReply send(TransactionCommand command) {
-        Decision<TransactionRecord, TransactionReply> decision = machine.handle(command, now);
+        Decision<KeyedRecord<StoredTransactionRecord>, TransactionReply> decision = machine.handle(command, now);
         apply(decision.change());
         deferral = decision.deferral();
         return decision.reply();
@@ -100,9 +125,14 @@ class TransactionStateMachineTest {
         }
     }
 
+    private void report(TransactionEffect written) {
+        apply(machine.effectEnded(
+                written instanceof GroupMarker group ? group.result() : ((PartitionMarker) written).result(), now));
+    }
+
     private void writeMarkers() {
         while (!markers.isEmpty()) {
-            send(markers.remove(0).result().orElseThrow());
+            report(markers.remove(0));
         }
     }
 
@@ -111,31 +141,39 @@ class TransactionStateMachineTest {
     }
 
     private TransactionReply init() {
-        return send(new TransactionCommand.Init(ID, TIMEOUT, Optional.empty(), PRODUCER));
+        return send(initCommand(ID, TIMEOUT, Optional.empty(), PRODUCER));
     }
 
     private TransactionReply initFrom(int epoch) {
-        return send(new TransactionCommand.Init(ID, TIMEOUT, Optional.of(epoch(epoch)), NO_SPARE));
+        return send(initCommand(ID, TIMEOUT, Optional.of(epoch(epoch)), NO_SPARE));
     }
 
     private TransactionReply add(int epoch, Participants participants) {
-        return send(new TransactionCommand.Add(ID, epoch(epoch), participants));
+        return send(addCommand(ID, epoch(epoch), participants));
     }
 
     private TransactionReply verify(int epoch, Participants participants) {
-        return send(new TransactionCommand.Verify(ID, epoch(epoch), participants));
+        return send(verifyCommand(ID, epoch(epoch), participants));
     }
 
     private TransactionReply end(int epoch, boolean commit) {
-        return send(new TransactionCommand.End(ID, epoch(epoch), commit, true, false, NO_SPARE));
+        return send(endCommand(ID, epoch(epoch), commit, true, false, NO_SPARE));
     }
 
     private TransactionReply endV1(int epoch, boolean commit) {
-        return send(new TransactionCommand.End(ID, epoch(epoch), commit, false, false, NO_SPARE));
+        return send(endCommand(ID, epoch(epoch), commit, false, false, NO_SPARE));
     }
 
-    private TransactionSummary describe() {
-        return ((TransactionReply.Described) send(new TransactionCommand.Describe(ID))).transaction();
+    private TransactionReply.Described describe() {
+        return send(describeCommand(ID)).getDescribed();
+    }
+
+    private TransactionState state() {
+        return describe().getOverview().getState();
+    }
+
+    private Participants participants() {
+        return Participants.of(describe().getParticipants());
     }
 
     private void open() {
@@ -144,19 +182,19 @@ class TransactionStateMachineTest {
     }
 
     private static TransactionReply initialized(int epoch) {
-        return new TransactionReply.Initialized(epoch(epoch));
+        return initializedReply(epoch(epoch));
     }
 
     private static TransactionReply added(long number) {
-        return new TransactionReply.Added(number);
+        return TransactionReply.newBuilder().setTransactionNumber(number).build();
     }
 
     private static TransactionReply next(int epoch) {
-        return new TransactionReply.Ended(Optional.of(epoch(epoch)));
+        return endedReply(Optional.of(epoch(epoch)));
     }
 
     private static TransactionReply rejected(ApiError error) {
-        return new TransactionReply.Rejected(error);
+        return Rejections.rejected(error);
     }
 
     private static TransactionReply aborted(Cause cause) {
@@ -168,8 +206,7 @@ class TransactionStateMachineTest {
     }
 
     private static void assertRejected(TransactionReply reply, Class<? extends ApiError> type) {
-        assertThat(reply).isInstanceOfSatisfying(TransactionReply.Rejected.class, it -> assertThat(it.error())
-                .isInstanceOf(type));
+        assertThat(errorOf(reply)).isInstanceOf(type);
     }
 
     /** A checkpoint starts at each position, and writes its snapshots at each later one. */
@@ -179,10 +216,10 @@ class TransactionStateMachineTest {
         for (int at = 0; at <= Math.min(log.size(), 30); at++) {
             TransactionStateMachine then = new TransactionStateMachine(
                     replay(log.subList(0, at)), TransactionStateMachine.Limits.withIdExpiration(1), 3, 0, 0);
-            List<TransactionRecord> checkpointed = new ArrayList<>(log);
+            List<KeyedRecord<StoredTransactionRecord>> checkpointed = new ArrayList<>(log);
             int position = at;
             for (var key = then.keyAfter(""); key.isPresent(); key = then.keyAfter(key.get())) {
-                for (TransactionRecord record : then.snapshot(key.get())) {
+                for (KeyedRecord<StoredTransactionRecord> record : then.snapshot(key.get())) {
                     checkpointed.add(position++, record);
                     assertThat(replay(checkpointed).all())
                             .as("interrupted at %d", position)
@@ -198,10 +235,9 @@ class TransactionStateMachineTest {
         }
     }
 
-    /** Found by the simulator: the timeout of a transaction that a late add had opened hid the earlier commit. */
     @Test
     void markersRunAsTheOwnerOfTheIdAlsoAfterAFailover() {
-        var init = new TransactionCommand.Init(ID, TIMEOUT, Optional.empty(), PRODUCER);
+        var init = initCommand(ID, TIMEOUT, Optional.empty(), PRODUCER);
         apply(machine.handle(init, new Owner("User:bob", true), now).change());
         add(0, A);
         add(0, G);
@@ -211,6 +247,7 @@ class TransactionStateMachineTest {
         assertThat(markers).extracting(Effect::tenant).containsExactly("User:bob", "User:bob");
     }
 
+    /** Found by the simulator: the timeout of a transaction that a late add had opened hid the earlier commit. */
     @Test
     void repeatedCommitInASharedEpochIsNotReportedAsAborted() {
         open();
@@ -225,12 +262,9 @@ class TransactionStateMachineTest {
     @Test
     void repeatedAddWaitsForAWriteOnlyIfTheEpochIsShared() {
         open();
-        assertThat(machine.handle(new TransactionCommand.Add(ID, epoch(0), A, true), now)
-                        .records())
-                .containsExactly(new TransactionRecord.Barrier(ID));
-        assertThat(machine.handle(new TransactionCommand.Add(ID, epoch(0), A), now)
-                        .records())
-                .isEmpty();
+        assertThat(machine.handle(addCommand(ID, epoch(0), A, true), now).records())
+                .containsExactly(barrierRecord(ID));
+        assertThat(machine.handle(addCommand(ID, epoch(0), A), now).records()).isEmpty();
     }
 
     @Test
@@ -241,31 +275,37 @@ class TransactionStateMachineTest {
         assertThat(add(0, A)).isEqualTo(added(1));
         assertThat(log).hasSize(written);
         advance(40);
-        assertThat(describe())
-                .isEqualTo(new TransactionSummary(
-                        ID, TransactionStatus.ONGOING, PRODUCER, (short) 0, TIMEOUT, 40, A.plus(G), 3));
+        assertThat(describe().getOverview())
+                .isEqualTo(TransactionDescription.newBuilder()
+                        .setTransactionalId(ID)
+                        .setState(TransactionState.TRANSACTION_STATE_ONGOING)
+                        .setProducerId(PRODUCER)
+                        .setTimeoutMillis(TIMEOUT)
+                        .setOpenMillis(40)
+                        .setCoordinator(3)
+                        .build());
+        assertThat(participants()).isEqualTo(A.plus(G));
         assertThat(markers).isEmpty();
 
-        assertThat(send(new TransactionCommand.End(ID, epoch(0), true, true, true, NO_SPARE)))
-                .isEqualTo(next(1));
+        assertThat(send(endCommand(ID, epoch(0), true, true, true, NO_SPARE))).isEqualTo(next(1));
         assertThat(deferral.orElseThrow().repeatable()).isFalse();
         Object commit = waitKey();
         assertThat(markers)
                 .containsExactly(
                         marker(1, 1, true),
                         new GroupMarker(ID, "g", new TransactionMarker(PRODUCER, (short) 1, 1, true), ""));
-        send(markers.remove(0).result().orElseThrow());
+        report(markers.remove(0));
         advance(TIMEOUT / 4);
-        assertThat(describe().status()).isEqualTo(TransactionStatus.PREPARE_COMMIT);
-        assertThat(describe().participants()).isEqualTo(G);
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_PREPARE_COMMIT);
+        assertThat(participants()).isEqualTo(G);
         assertThat(machine.load()).isEqualTo(new TransactionStateMachine.Load(1, 0));
         assertThat(completed).isEmpty();
 
         writeMarkers();
         assertThat(completed).containsExactly(Map.entry(commit, next(1)));
-        assertThat(describe().status()).isEqualTo(TransactionStatus.COMPLETE_COMMIT);
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT);
         assertThat(machine.load().inProgress()).isZero();
-        assertThat(counted).containsExactly(TransactionOutcome.COMMITTED);
+        assertThat(counted).containsExactly(Outcome.COMMITTED);
     }
 
     @Test
@@ -279,7 +319,7 @@ class TransactionStateMachineTest {
 
         writeMarkers();
         assertThat(completed).containsOnly(Map.entry(first, added(2)), Map.entry(second, added(2)));
-        assertThat(describe().participants()).isEqualTo(A.plus(B));
+        assertThat(participants()).isEqualTo(A.plus(B));
     }
 
     @Test
@@ -295,14 +335,14 @@ class TransactionStateMachineTest {
 
         writeMarkers();
         assertThat(completed).containsOnly(Map.entry(late, aborted(Cause.CLIENT)));
-        assertThat(describe().status().isInProgress()).isFalse();
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT);
     }
 
     @Test
     void lateRequestsDoNotAffectTheNextTransaction() {
         open();
         end(0, true);
-        TransactionCommand lateResult = markers.get(0).result().orElseThrow();
+        TransactionEffect late = markers.get(0);
         writeMarkers();
         add(1, A);
 
@@ -310,12 +350,12 @@ class TransactionStateMachineTest {
         assertThat(end(0, true)).isEqualTo(next(1));
         assertRejected(end(0, false), ApiError.InvalidTransactionState.class);
         assertThat(initFrom(0)).isEqualTo(FENCED);
-        assertThat(describe().status()).isEqualTo(TransactionStatus.ONGOING);
-        assertThat(describe().participants()).isEqualTo(A);
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_ONGOING);
+        assertThat(participants()).isEqualTo(A);
 
         end(1, false);
-        send(lateResult);
-        assertThat(describe().status()).isEqualTo(TransactionStatus.PREPARE_ABORT);
+        report(late);
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_PREPARE_ABORT);
         assertThat(end(0, true))
                 .as("the outcome is forgotten, and is not reported as aborted")
                 .isEqualTo(FENCED);
@@ -333,9 +373,9 @@ class TransactionStateMachineTest {
 
         writeMarkers();
         assertThat(completed).containsOnly(Map.entry(init, initialized(1)));
-        assertThat(describe().status()).isEqualTo(TransactionStatus.EMPTY);
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_EMPTY);
         assertThat(add(1, A)).isEqualTo(added(2));
-        assertThat(counted).containsExactly(TransactionOutcome.ABORTED_BY_FENCING);
+        assertThat(counted).containsExactly(Outcome.ABORTED_BY_FENCING);
     }
 
     @Test
@@ -347,7 +387,7 @@ class TransactionStateMachineTest {
         writeMarkers();
 
         assertThat(completed).containsValue(initialized(2));
-        assertThat(end(0, true)).isEqualTo(new TransactionReply.Ended(Optional.empty()));
+        assertThat(end(0, true)).isEqualTo(endedReply(Optional.empty()));
         assertThat(List.of(add(0, A), add(1, A), end(1, true))).containsOnly(FENCED);
     }
 
@@ -379,7 +419,7 @@ class TransactionStateMachineTest {
         assertThat(bumpEpoch ? end(0, false) : endV1(0, false)).isEqualTo(next(1));
         assertThat(initFrom(0)).isEqualTo(initialized(1));
         assertThat(add(1, A)).isEqualTo(added(2));
-        assertThat(counted).containsExactly(TransactionOutcome.ABORTED_BY_TIMEOUT);
+        assertThat(counted).containsExactly(Outcome.ABORTED_BY_TIMEOUT);
     }
 
     @Test
@@ -410,7 +450,7 @@ class TransactionStateMachineTest {
         add(0, B);
         failOver(0);
         end(0, commit);
-        send(markers.get(0).result().orElseThrow());
+        report(markers.get(0));
         failOver(10 * TIMEOUT);
         apply(machine.metadataChanged(ClusterMetadata.EMPTY, now));
         advance(2 * EXPIRATION);
@@ -453,7 +493,7 @@ class TransactionStateMachineTest {
         assertThat(end(0, true)).isEqualTo(next(1));
         assertThat(add(1, Participants.NONE)).isEqualTo(added(1));
         assertThat(end(1, false)).isEqualTo(next(2));
-        assertThat(describe().status()).isEqualTo(TransactionStatus.COMPLETE_ABORT);
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_COMPLETE_ABORT);
         assertThat(markers).isEmpty();
     }
 
@@ -475,13 +515,13 @@ class TransactionStateMachineTest {
 
     @Test
     void operatorAbortsOnlyAnOpenTransaction() {
-        TransactionCommand abort = new TransactionCommand.ForceAbort(ID, NO_SPARE);
+        TransactionCommand abort = forceAbortCommand(ID, NO_SPARE);
         assertRejected(send(abort), ApiError.UnknownTransactionalId.class);
         open();
         send(abort);
         assertThat(markers).containsExactly(marker(1, 1, false));
         writeMarkers();
-        assertThat(completed.values()).containsExactly(new TransactionReply.Described(describe()));
+        assertThat(completed.values()).containsExactly(send(describeCommand(ID)));
         assertThat(end(0, true)).isEqualTo(aborted(Cause.OPERATOR));
         assertThat(end(0, false)).isEqualTo(next(1));
 
@@ -502,21 +542,20 @@ class TransactionStateMachineTest {
         add(5, A);
         verify(0, A);
         initFrom(5);
-        assertThat(log.subList(written, log.size())).hasSize(4).containsOnly(new TransactionRecord.Barrier(ID));
+        assertThat(log.subList(written, log.size())).hasSize(4).containsOnly(barrierRecord(ID));
     }
 
     /** Otherwise a deposed coordinator could report a transaction that its successor has opened as an orphan. */
     @Test
     void orphanCheckGetsAResponseOnlyAfterAWrite() {
-        var check = new TransactionCommand.CheckParticipations(List.of(new Participation(epoch(0), A)));
+        var check = checkCommand(epoch(0), A);
 
-        assertThat(send(check)).isEqualTo(new TransactionReply.Checked(List.of(Participation.Status.UNKNOWN)));
-        assertThat(log).singleElement().isInstanceOf(TransactionRecord.Barrier.class);
+        assertThat(send(check).getChecked().getStatusesList()).containsExactly(Participation.Status.UNKNOWN);
+        assertThat(log).singleElement().matches(record -> record.value().hasBarrier());
     }
 
     private void openAtTheLastEpoch() {
-        log.add(new TransactionRecord.Snapshot(
-                ID, TransactionMetadata.initial(epoch(EPOCH_MAX), TIMEOUT), TransactionRecord.LastUse.UNKNOWN));
+        log.add(snapshotRecord(ID, TransactionMetadata.initial(epoch(EPOCH_MAX), TIMEOUT)));
         failOver(0);
         add(EPOCH_MAX, A);
     }
@@ -528,8 +567,8 @@ class TransactionStateMachineTest {
         ProducerIdentity moved = new ProducerIdentity(SPARE, (short) 0);
         boolean commit = how.equals("commit");
         LongFunction<TransactionCommand> command = spare -> how.equals("init")
-                ? new TransactionCommand.Init(ID, TIMEOUT, Optional.of(epoch(EPOCH_MAX)), spare)
-                : new TransactionCommand.End(ID, epoch(EPOCH_MAX), commit, true, false, spare);
+                ? initCommand(ID, TIMEOUT, Optional.of(epoch(EPOCH_MAX)), spare)
+                : endCommand(ID, epoch(EPOCH_MAX), commit, true, false, spare);
         if (how.equals("timeout")) {
             advance(TIMEOUT);
             assertThat(add(Short.MAX_VALUE, A)).isEqualTo(FENCED);
@@ -543,11 +582,8 @@ class TransactionStateMachineTest {
         assertThat(markers).containsExactly(marker(Short.MAX_VALUE, 1, commit));
         writeMarkers();
         assertThat(send(command.apply(SPARE + 1)))
-                .isEqualTo(
-                        how.equals("init")
-                                ? new TransactionReply.Initialized(moved)
-                                : new TransactionReply.Ended(Optional.of(moved)));
-        assertThat(send(new TransactionCommand.Add(ID, moved, A))).isEqualTo(added(2));
+                .isEqualTo(how.equals("init") ? initializedReply(moved) : endedReply(Optional.of(moved)));
+        assertThat(send(addCommand(ID, moved, A))).isEqualTo(added(2));
     }
 
     @Test
@@ -556,7 +592,7 @@ class TransactionStateMachineTest {
         end(0, true);
         writeMarkers();
         advance(EXPIRATION - 1);
-        assertThat(describe().status()).isEqualTo(TransactionStatus.COMPLETE_COMMIT);
+        assertThat(state()).isEqualTo(TransactionState.TRANSACTION_STATE_COMPLETE_COMMIT);
         advance(1);
 
         assertThat(List.of(end(0, true), add(1, A))).containsOnly(rejected(new ApiError.UnknownTransactionalId(ID)));
@@ -571,29 +607,26 @@ class TransactionStateMachineTest {
         assertRejected(
                 add(0, Participants.ofPartition(new PartitionKey(6, 0))), ApiError.TransactionLimitReached.class);
         assertRejected(add(0, Participants.ofGroup("h")), ApiError.TransactionLimitReached.class);
-        assertThat(describe().participants()).isEqualTo(A.plus(B).plus(G));
+        assertThat(participants()).isEqualTo(A.plus(B).plus(G));
 
         // The ids bypass the log, which keeps the check of checkpoints short.
         TransactionStateMachine full = new TransactionStateMachine(
                 new TransactionTable(), new TransactionStateMachine.Limits(300, 1, 1, 1), 3, 0, 0);
         for (int i = 100; i < 400; i++) {
-            full.handle(new TransactionCommand.Init("id" + i, TIMEOUT, Optional.empty(), i), 0);
+            full.handle(initCommand("id" + i, TIMEOUT, Optional.empty(), i), 0);
         }
         assertRejected(
-                full.handle(new TransactionCommand.Init(ID, TIMEOUT, Optional.empty(), 1), 0)
-                        .reply(),
+                full.handle(initCommand(ID, TIMEOUT, Optional.empty(), 1), 0).reply(),
                 ApiError.CoordinatorUnavailable.class);
-        var first = (TransactionReply.Listed)
-                full.handle(new TransactionCommand.ListIds(""), 0).reply();
-        var second = (TransactionReply.Listed)
-                full.handle(new TransactionCommand.ListIds("id299"), 0).reply();
-        assertThat(first.transactions())
+        var first = full.handle(listIdsCommand(""), 0).reply().getListed();
+        var second = full.handle(listIdsCommand("id299"), 0).reply().getListed();
+        assertThat(first.getTransactionsList())
                 .hasSize(TransactionStateMachine.PAGE_SIZE)
                 .last()
-                .extracting(TransactionSummary::id)
+                .extracting(TransactionDescription::getTransactionalId)
                 .isEqualTo("id299");
-        assertThat(second.transactions()).hasSize(100);
-        assertThat(List.of(first.more(), second.more())).containsExactly(true, false);
+        assertThat(second.getTransactionsList()).hasSize(100);
+        assertThat(List.of(first.getMore(), second.getMore())).containsExactly(true, false);
     }
 
     @ParameterizedTest
@@ -603,7 +636,7 @@ class TransactionStateMachineTest {
         if (committed) {
             end(0, true);
         }
-        log.add(new TransactionRecord.Damaged(ID));
+        log.add(TransactionTable.RECORDS.damaged(ID));
         failOver(0);
         advance(2 * EXPIRATION);
         for (TransactionReply reply : List.of(init(), add(0, A), end(0, true))) {
@@ -611,19 +644,68 @@ class TransactionStateMachineTest {
         }
         assertThat(markers).isEmpty();
 
-        assertThat(send(new TransactionCommand.ForceAbort(ID, NO_SPARE))).isEqualTo(NEEDS_ID);
-        send(new TransactionCommand.ForceAbort(ID, SPARE));
+        assertThat(send(forceAbortCommand(ID, NO_SPARE))).isEqualTo(NEEDS_ID);
+        send(forceAbortCommand(ID, SPARE));
         assertThat(markers).containsExactly(marker(1, 1, committed));
         writeMarkers();
         assertThat(end(0, true)).as("the outcome is unknown").isEqualTo(FENCED);
-        assertThat(init()).isEqualTo(new TransactionReply.Initialized(new ProducerIdentity(SPARE, (short) 1)));
+        assertThat(init()).isEqualTo(initializedReply(new ProducerIdentity(SPARE, (short) 1)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void violationAndResetKeepTheDecision(boolean commit) {
+        open();
+        // A bug: the decision is stored, but the timeout stays scheduled.
+        Outcome outcome = commit ? Outcome.COMMITTED : Outcome.ABORTED_BY_CLIENT;
+        var decision = snapshotRecord(ID, Objects.requireNonNull(table.get(ID)).ended(outcome, true));
+        table.apply(decision);
+        log.add(decision);
+        assertThatThrownBy(() -> advance(TIMEOUT))
+                .isInstanceOfSatisfying(
+                        InvariantViolation.class, it -> assertThat(it.key()).isEqualTo(ID));
+
+        log.add(TransactionTable.RECORDS.damaged(ID));
+        failOver(10 * TIMEOUT);
+        advance(2 * EXPIRATION);
+        assertThat(markers).isEmpty();
+        assertThat(send(checkCommand(epoch(0), A)).getChecked().getStatusesList())
+                .containsExactly(Participation.Status.IN_PROGRESS);
+
+        send(forceAbortCommand(ID, SPARE));
+        assertThat(markers).containsExactly(marker(1, 1, commit));
+    }
+
+    @Test
+    void illegalChangesViolateAnInvariant() {
+        var open = TransactionMetadata.initial(epoch(0), TIMEOUT).opened(0).plus(A);
+        var committing = open.ended(Outcome.COMMITTED, true);
+        var aborting = open.ended(Outcome.ABORTED_BY_TIMEOUT, true);
+
+        assertViolation(committing, aborting, "a decision is final");
+        assertViolation(aborting, committing, "a decision is final");
+        assertViolation(committing, open, "the epoch never falls");
+        assertViolation(committing, committing.opened(0), "numbers are consecutive");
+        assertViolation(open, committing.completed(), "each participant gets a marker");
+        assertViolation(open, committing.with(aborting.transaction().toBuilder()), "match the reported outcome");
+    }
+
+    private static void assertViolation(TransactionMetadata before, TransactionMetadata after, String invariant) {
+        assertThatThrownBy(() -> before.checkChange(ID, after))
+                .isInstanceOf(InvariantViolation.class)
+                .hasMessageEndingWith(invariant);
+    }
+
+    @Test
+    void unknownCommandIsRejected() {
+        assertRejected(send(TransactionCommand.getDefaultInstance()), ApiError.InvalidRequest.class);
     }
 
     @Test
     void laterSnapshotRepairsADamagedId() {
         open();
         end(0, true);
-        log.add(log.size() - 1, new TransactionRecord.Damaged(ID));
+        log.add(log.size() - 1, TransactionTable.RECORDS.damaged(ID));
         failOver(0);
         assertThat(markers).containsExactly(marker(1, 1, true));
     }
@@ -634,9 +716,9 @@ class TransactionStateMachineTest {
         var full = new TransactionStateMachine(
                 ids, TransactionStateMachine.Limits.withIdExpiration(Integer.MAX_VALUE), 3, 0, 0);
         for (int i = 0; i <= 50_000; i++) {
-            assertThat(full.handle(new TransactionCommand.Init("id" + i, TIMEOUT, Optional.empty(), i), 2L * i)
+            assertThat(full.handle(initCommand("id" + i, TIMEOUT, Optional.empty(), i), 2L * i)
                             .reply())
-                    .isInstanceOf(TransactionReply.Initialized.class);
+                    .matches(TransactionReply::hasInitialized);
         }
 
         assertThat(ids.all()).hasSize(50_000).doesNotContainKey("id0");
