@@ -137,7 +137,7 @@ public final class ProducerState {
                 && producers.checkSequence(batch.get()) != SequenceVerdict.Accepted.ACCEPTED) {
             // The retry may differ from the original. A rejection would be sent at once, while the original can still
             // be truncated, so the response must wait for the commit instead.
-            return new WriteVerdict.AlreadyWritten(-1, true, List.of());
+            return WriteVerdict.AlreadyWritten.internalRetry();
         }
         SequenceVerdict sequence = batch.map(sequenced -> rules.checkNonTransactional(sequenced, policy))
                 .orElse(SequenceVerdict.Accepted.ACCEPTED);
@@ -150,8 +150,9 @@ public final class ProducerState {
                 window == null ? List.of() : proposeNew(window, hashes, nextOffset, nowMillis);
         batch.ifPresent(sequenced -> producers.propose(sequenced, nextOffset, duplicates.size()));
         return batch.isEmpty() && duplicates.size() == recordCount
-                ? new WriteVerdict.AlreadyWritten(-1, false, duplicates)
-                : new WriteVerdict.Append(duplicates.size() == recordCount ? -1 : nextOffset, duplicates);
+                ? WriteVerdict.AlreadyWritten.onlyDuplicates(duplicates)
+                : new WriteVerdict.Append(
+                        duplicates.size() == recordCount ? WriteVerdict.NO_OFFSET : nextOffset, duplicates);
     }
 
     /**
@@ -191,7 +192,7 @@ public final class ProducerState {
     private WriteVerdict resolveRetry(SequenceVerdict.Duplicate original, int recordCount, List<ContentHash> hashes) {
         int written = recordCount - original.duplicateCount();
         if (original.duplicateCount() == 0) {
-            return new WriteVerdict.AlreadyWritten(original.baseOffset(), true, List.of());
+            return WriteVerdict.AlreadyWritten.retryOf(original.baseOffset());
         } else if (window == null) {
             // Deduplication has been switched off, so it is unknown which records were dropped.
             return new WriteVerdict.Rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
@@ -207,7 +208,8 @@ public final class ProducerState {
             }
         }
         return duplicates.size() == original.duplicateCount()
-                ? new WriteVerdict.AlreadyWritten(written == 0 ? -1 : original.baseOffset(), true, duplicates)
+                ? new WriteVerdict.AlreadyWritten(
+                        written == 0 ? WriteVerdict.NO_OFFSET : original.baseOffset(), true, duplicates)
                 : new WriteVerdict.Rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
     }
 
@@ -237,6 +239,8 @@ public final class ProducerState {
             transactions.onLogTime(timeUpdate.index(), timeUpdate.time());
         } else if (update instanceof LogUpdate.LogStartUpdate start) {
             logStart.onAppended(start.index(), start.offset());
+        } else {
+            throw new IllegalStateException("Unhandled update: " + update);
         }
     }
 

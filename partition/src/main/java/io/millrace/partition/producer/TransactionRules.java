@@ -41,7 +41,7 @@ final class TransactionRules {
             TransactionUpdate.Write write, long number, Optional<ProducerBatch> batch, SequencePolicy policy) {
         SequenceVerdict verdict = checkWrite(write, number, batch, policy);
         if (verdict instanceof SequenceVerdict.Duplicate original) {
-            return new WriteVerdict.AlreadyWritten(original.baseOffset(), true, List.of());
+            return WriteVerdict.AlreadyWritten.retryOf(original.baseOffset());
         } else if (verdict != ACCEPTED) {
             return new WriteVerdict.Rejected(verdict);
         }
@@ -86,7 +86,7 @@ final class TransactionRules {
                 return new WriteVerdict.Rejected(TRANSACTION_ENDED);
             }
         } else if (marker.transactionNumber() <= state.endedNumber()) {
-            return new WriteVerdict.AlreadyWritten(state.markerOffset(), true, List.of());
+            return WriteVerdict.AlreadyWritten.retryOf(state.markerOffset());
         }
         transactions.propose(new TransactionUpdate.End(marker, offset));
         return new WriteVerdict.Append(offset, List.of());

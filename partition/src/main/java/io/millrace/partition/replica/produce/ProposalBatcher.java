@@ -174,12 +174,21 @@ final class ProposalBatcher {
                         new AssignedRequest(request, settled.baseOffset(), settled.repeated(), settled.duplicates());
                 if (!merged.isEmpty() && settled.awaitedOffset() >= nextOffset) {
                     assigned.add(existing);
-                } else if (!attachToInflight(existing, settled.awaitedOffset())) {
-                    queuedBytes -= request.sizeBytes();
-                    sequencer.onCompleted(existing);
+                } else {
+                    completeAfter(settled.awaitedOffset(), existing, sequencer);
+                }
+            } else if (verdict instanceof WriteVerdict.ImportRefused) {
+                // The API reports a refusal as a duplicate without an offset.
+                var refused = new AssignedRequest(request, WriteVerdict.NO_OFFSET, true, List.of());
+                if (!merged.isEmpty()) {
+                    assigned.add(refused);
+                } else {
+                    completeAfter(Long.MAX_VALUE, refused, sequencer);
                 }
             } else if (verdict instanceof WriteVerdict.Rejected rejected) {
                 rejectOrHold(request, rejected.reason(), sequencer);
+            } else {
+                throw new IllegalStateException("Unhandled verdict: " + verdict);
             }
         }
         if (merged.isEmpty()) {
@@ -193,6 +202,14 @@ final class ProposalBatcher {
         inflight.add(new Inflight(proposal.id(), nextOffset, clockNanos.getAsLong(), assigned));
         counters = counters.plus(merged.size(), records);
         return Optional.of(proposal);
+    }
+
+    /** Completes a request that appends nothing, as soon as the proposals up to an offset are committed. */
+    private void completeAfter(long awaitedOffset, AssignedRequest assigned, Sequencer sequencer) {
+        if (!attachToInflight(assigned, awaitedOffset)) {
+            queuedBytes -= assigned.request().sizeBytes();
+            sequencer.onCompleted(assigned);
+        }
     }
 
     private void rejectOrHold(Produce request, SequenceVerdict reason, Sequencer sequencer) {

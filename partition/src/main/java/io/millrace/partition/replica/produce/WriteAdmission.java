@@ -66,10 +66,9 @@ public final class WriteAdmission {
         Optional<ProducerBatch> batch = ProducerBatches.of(request.batches());
         RecordBatch first = ProducerBatches.first(request.batches());
         if (request.imported()) {
-            // A refusal waits for the proposals in flight, so that the client can then read what was written instead.
             return first.baseOffset() == nextOffset && !byContent
                     ? new WriteVerdict.Append(nextOffset, List.of())
-                    : new WriteVerdict.AlreadyWritten(-1, true, List.of());
+                    : new WriteVerdict.ImportRefused();
         }
         numbered |= first.hasProducer();
         if (byContent && !digestStarted) {

@@ -38,10 +38,14 @@ class ProposalBatcherTest {
     private long requestId;
     private long nextOffset;
     private long index;
+    private boolean refusesImports;
 
     private final ProposalBatcher.Sequencer sequencer = new ProposalBatcher.Sequencer() {
         @Override
         public WriteVerdict decide(Produce request, long nextOffset) {
+            if (refusesImports) {
+                return new WriteVerdict.ImportRefused();
+            }
             return producerState.propose(
                     ProducerBatches.of(request.batches()),
                     request.recordCount(),
@@ -129,6 +133,19 @@ class ProposalBatcherTest {
         assertThat(proposals.lingerNanos()).isZero();
         offer(2, 1);
         assertThat(propose().orElseThrow().nextOffset()).isEqualTo(2);
+    }
+
+    @Test
+    void refusedImportWaitsForTheProposalsInFlight() {
+        offer(0, 1);
+        append(propose().orElseThrow());
+        refusesImports = true;
+        offer(1, 1);
+        assertThat(propose()).isEmpty();
+        assertThat(responses).isEmpty();
+
+        commitAll();
+        assertThat(responses).containsExactly("1 at 0", "2 at -1 again");
     }
 
     @Test
