@@ -297,6 +297,8 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 proposer.propose(next.id(), submit.command());
             } else if (result instanceof ControllerResult.Respond respond) {
                 requests.complete(next, respond.reply());
+            } else {
+                throw new IllegalStateException("Unhandled result: " + result);
             }
         }
     }

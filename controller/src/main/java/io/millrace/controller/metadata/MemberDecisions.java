@@ -33,13 +33,16 @@ public record MemberDecisions(long generation, long seedBootId, List<Long> downe
             return this;
         } else if (change instanceof MetadataCommand.StartGeneration start) {
             return new MemberDecisions(generation + 1, start.seedBootId(), List.of());
-        } else if (change instanceof MetadataCommand.DownMembers down && !isDowned(down.proposerBootId())) {
+        } else if (change instanceof MetadataCommand.DownMembers down) {
+            if (isDowned(down.proposerBootId())) {
+                return this;
+            }
             List<Long> all = Stream.concat(downedBootIds.stream(), down.bootIds().stream())
                     .distinct()
                     .toList();
             return new MemberDecisions(
                     generation, seedBootId, all.subList(Math.max(0, all.size() - DOWNED_MAX), all.size()));
         }
-        return this;
+        throw new IllegalStateException("Unhandled change: " + change);
     }
 }

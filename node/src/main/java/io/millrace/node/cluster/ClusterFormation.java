@@ -274,10 +274,11 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         } else if (step instanceof FormationRules.Connect connect) {
             connect(connect);
             return waitBecause(connect.problem());
-        } else {
+        } else if (step instanceof FormationRules.Form) {
             requestSupport(self, rules);
+            return this;
         }
-        return this;
+        throw new IllegalStateException("Unhandled step: " + step);
     }
 
     private void connect(FormationRules.Connect step) {

@@ -33,7 +33,9 @@ final class SequenceErrors {
         } else if (refused.verdict() instanceof SequenceVerdict.TooManyTransactions full) {
             return new ApiError.TransactionLimitReached(
                     (full.aborted() ? "retained aborted" : "open") + " transactions in a partition", full.limit());
+        } else if (refused.verdict() instanceof SequenceVerdict.UnknownProducer) {
+            return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
         }
-        return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
+        throw new IllegalStateException("Unhandled verdict: " + refused.verdict());
     }
 }

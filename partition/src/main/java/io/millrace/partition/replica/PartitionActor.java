@@ -330,6 +330,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         } else if (event instanceof RaftEvent.Failed failed) {
             state.setOutOfSpace(failed.outOfSpace());
             fail(failed.problem());
+        } else {
+            throw new IllegalStateException("Unhandled Raft event: " + event);
         }
     }
 

@@ -100,6 +100,8 @@ final class RaftEventHandler {
             leadership.load().setLaggingMembers(members.lagging());
         } else if (event instanceof RaftEvent.InSyncSetChanged changed) {
             leadership.reportInSync(changed.brokers());
+        } else {
+            throw new IllegalStateException("Unhandled Raft event: " + event);
         }
     }
 

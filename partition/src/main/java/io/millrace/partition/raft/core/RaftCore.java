@@ -178,6 +178,8 @@ public final class RaftCore {
             election.onPeerReachable(found.node());
         } else if (input instanceof Input.Resign) {
             onResign();
+        } else {
+            throw new IllegalStateException("Unhandled input: " + input);
         }
     }
 
@@ -216,8 +218,10 @@ public final class RaftCore {
             leaderReplication.onAppendRejected(response);
         } else if (message instanceof TimeoutNow request) {
             election.onTimeoutNow(request);
-        } else if (message instanceof Resigned resigned && resigned.term() == state.term()) {
-            election.onPeerUnreachable(resigned.from());
+        } else if (message instanceof Resigned resigned) {
+            if (resigned.term() == state.term()) {
+                election.onPeerUnreachable(resigned.from());
+            }
         } else if (message instanceof LeadershipProbe probe) {
             reads.onLeadershipProbe(probe);
         } else if (message instanceof LeadershipConfirmed response) {
@@ -232,6 +236,8 @@ public final class RaftCore {
             election.onVoteRequest(request);
         } else if (message instanceof VoteResponse response) {
             election.onVoteResponse(response);
+        } else {
+            throw new IllegalStateException("Unhandled message: " + message);
         }
     }
 

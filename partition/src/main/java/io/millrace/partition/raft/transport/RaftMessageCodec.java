@@ -98,6 +98,8 @@ public final class RaftMessageCodec {
             to.put((byte) (response.granted() ? 1 : 0));
         } else if (message instanceof Message.PreVoteResponse response) {
             to.put((byte) (response.granted() ? 1 : 0));
+        } else if (!(message instanceof Message.TimeoutNow || message instanceof Message.Resigned)) {
+            throw new IllegalStateException("Unhandled message: " + message);
         }
     }
 
@@ -213,6 +215,8 @@ public final class RaftMessageCodec {
             to.put(refused.reason().code());
         } else if (outcome instanceof ReadOutcome.Ready ready) {
             to.put((byte) 0).putLong(ready.index());
+        } else {
+            throw new IllegalStateException("Unhandled outcome: " + outcome);
         }
     }
 

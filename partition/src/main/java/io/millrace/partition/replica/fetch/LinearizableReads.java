@@ -65,8 +65,10 @@ final class LinearizableReads {
         count--;
         if (outcome instanceof ReadOutcome.Rejected refusal) {
             refused.accept(read, refusal.reason());
-        } else {
+        } else if (outcome instanceof ReadOutcome.Ready) {
             ready.accept(read);
+        } else {
+            throw new IllegalStateException("Unhandled outcome: " + outcome);
         }
     }
 

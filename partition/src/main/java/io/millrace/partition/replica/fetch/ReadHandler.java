@@ -164,6 +164,8 @@ public final class ReadHandler {
         } else if (event == LinearizableReadTimer.EXPIRED) {
             linearizableReads.expire(this::reject);
             scheduleLinearizableReadTimer();
+        } else {
+            throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 
@@ -260,6 +262,8 @@ public final class ReadHandler {
             respond(fetch, rejection(fetch.requestId()));
         } else if (read instanceof GetOffsets get) {
             respond(get, rejection(get.requestId()));
+        } else {
+            throw new IllegalStateException("Unhandled read: " + read);
         }
     }
 
@@ -283,6 +287,8 @@ public final class ReadHandler {
             serve(fetch);
         } else if (read instanceof GetOffsets get) {
             serve(get);
+        } else {
+            throw new IllegalStateException("Unhandled read: " + read);
         }
     }
 

@@ -199,12 +199,18 @@ public final class ProducerStateManager {
 
     /** Handles an event that this class sent to the actor. */
     public void on(Event event) {
-        if (event instanceof Loaded loaded && loaded.generation() == generation) {
-            onLoaded(loaded);
-        } else if (event instanceof Read read && read.generation() == generation) {
-            onRead(read);
+        if (event instanceof Loaded loaded) {
+            if (loaded.generation() == generation) {
+                onLoaded(loaded);
+            }
+        } else if (event instanceof Read read) {
+            if (read.generation() == generation) {
+                onRead(read);
+            }
         } else if (event instanceof Saved saved) {
             onSaved(saved);
+        } else {
+            throw new IllegalStateException("Unhandled event: " + event);
         }
     }
 
