@@ -3,13 +3,14 @@ package io.millrace.api.share;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.ShareCommand.LeaseAction;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.MessageReader;
+import io.millrace.coordinator.share.state.Lease;
 import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.ShareCommand;
-import io.millrace.coordinator.share.state.ShareCommand.Action;
-import io.millrace.coordinator.share.state.ShareCommand.LeaseAction;
-import io.millrace.coordinator.share.state.ShareReply;
-import io.millrace.coordinator.share.state.ShareReply.Lease;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -85,6 +86,7 @@ final class Acquisition {
         if (quota == null || quota.tryAcquire(0)) {
             return lease(quota == null ? BYTES_MAX : quota.bytesPerSecond(), limits.waitMillis());
         }
+        // The wait for the quota comes first, because leases would expire during it and use up retries.
         long estimate = Math.min(BYTES_MAX, quota.bytesPerSecond());
         CompletableFuture<Throttle.Turn> turn = new CompletableFuture<>();
         CompletionStage<List<Delivery>> result = turn.thenCompose(ended -> {
@@ -101,44 +103,42 @@ final class Acquisition {
     private CompletionStage<List<Delivery>> lease(long quotaBytes, long waitMillis) {
         int bytesMax = memory.reserve((int) Math.max(1, Math.min(quotaBytes, Math.min(limits.bytesMax(), BYTES_MAX))));
         memory.release(); // only the available size is needed before the wait
-        var command = new ShareCommand.Acquire(
-                member.group(),
-                member.memberId(),
-                topicNames.keySet(),
-                limits.partitions().stream().map(SharedPartition::key).collect(Collectors.toSet()),
-                limits.messagesMax(),
-                bytesMax,
-                member.sessionId());
+        var request = ShareCommand.Acquire.newBuilder()
+                .setMemberId(member.memberId())
+                .addAllTopicIds(topicNames.keySet())
+                .setMessagesMax(limits.messagesMax())
+                .setBytesMax(bytesMax)
+                .setSessionId(member.sessionId());
+        limits.partitions().stream()
+                .map(SharedPartition::key)
+                .distinct()
+                .forEach(key -> request.addPartitions(CommonMessages.encode(key)));
         return backend.coordinators(caller)
-                .acquire(command, waitMillis, deadlineMillis)
+                .acquire(member.group(), request, waitMillis, deadlineMillis)
                 .thenCompose(acquired ->
-                        acquired.runs().isEmpty() ? CompletableFuture.completedFuture(List.of()) : read(acquired));
+                        acquired.getRunsCount() == 0 ? CompletableFuture.completedFuture(List.of()) : read(acquired));
     }
 
     private CompletionStage<List<Delivery>> read(ShareReply.Acquired acquired) {
-        int bytesMax = Math.max(READ_BYTES_MIN, acquired.sizeBytes());
-        return CompletableFuture.completedFuture(acquired.leases())
+        int bytesMax = Math.max(READ_BYTES_MIN, acquired.getSizeBytes());
+        List<Lease> leases = Lease.listOf(acquired);
+        return CompletableFuture.completedFuture(leases)
                 .thenComposeAsync(
-                        leases -> {
+                        wanted -> {
                             memory.resize(bytesMax);
-                            return new MessageReader(backend.reader(), acquired.readCommitted())
-                                    .read(leases.stream().map(Lease::location).toList(), bytesMax, stamps::put);
+                            return new MessageReader(backend.reader(), acquired.getReadCommitted())
+                                    .read(wanted.stream().map(Lease::location).toList(), bytesMax, stamps::put);
                         },
                         backend.executor())
                 .thenApply(records -> {
                     admit(records.values());
-                    return deliveries(acquired, records);
+                    return deliveries(leases, acquired.getLeaseMillis(), records);
                 })
                 .whenComplete((deliveries, thrown) -> {
                     if (thrown != null) {
                         boolean unreadable = ApiException.unwrap(thrown) instanceof ApiException known
                                 && known.error() instanceof ApiError.RequestTimedOut;
-                        endLeases(
-                                backend,
-                                member,
-                                caller,
-                                acquired.leases(),
-                                unreadable ? Action.UNREADABLE : Action.RETURN);
+                        endLeases(backend, member, caller, leases, unreadable ? Action.UNREADABLE : Action.RETURN);
                     }
                 });
     }
@@ -148,6 +148,7 @@ final class Acquisition {
         if (records.isEmpty()) {
             throw new ApiError.RequestTimedOut().asException(); // no partition could be read, so the caller must pause
         }
+        // A right may have been revoked while the request waited.
         backend.access().require(caller, Operation.READ, Resource.group(member.group()));
         backend.access().requireTopics(caller, Operation.READ, member.topics().stream());
         long bytes = 0;
@@ -166,9 +167,12 @@ final class Acquisition {
         }
     }
 
+    /**
+     * Groups the records by partition, and ends the leases without a record. A message is lost only if its partition
+     * has confirmed that the record is gone. Any other message is delivered later.
+     */
     private List<Delivery> deliveries(
-            ShareReply.Acquired acquired, Map<MessageLocation, Optional<StoredRecord>> records) {
-        List<Lease> leases = new ArrayList<>(acquired.leases());
+            List<Lease> leases, int leaseMillis, Map<MessageLocation, Optional<StoredRecord>> records) {
         leases.sort(Comparator.comparingLong(lease -> lease.location().offset()));
         Map<PartitionKey, Delivery> deliveries = new TreeMap<>();
         List<Lease> unread = new ArrayList<>();
@@ -182,11 +186,7 @@ final class Acquisition {
             Delivery delivery = deliveries.computeIfAbsent(
                     lease.location().partition(),
                     key -> new Delivery(
-                            targetOf(key),
-                            new ArrayList<>(),
-                            new ArrayList<>(),
-                            new ArrayList<>(),
-                            acquired.leaseMillis()));
+                            targetOf(key), new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), leaseMillis));
             delivery.records().add(record.get());
             delivery.deliveryCounts().add(lease.deliveryCount());
             delivery.stamps().add(stamps.getOrDefault(lease.location(), BatchStamp.NONE));
@@ -204,16 +204,22 @@ final class Acquisition {
     /** Makes one attempt to end leases that the member never saw. If it fails, the leases expire. */
     static void endLeases(
             ShareBackend backend, ShareSubscriber member, RequestContext caller, List<Lease> leases, Action action) {
+        // The action names the delivery, so a late one cannot end the lease that follows an expiry.
         record Batch(PartitionKey partition, int deliveryCount) {}
         Map<Batch, List<Long>> batches = leases.stream()
                 .collect(Collectors.groupingBy(
                         lease -> new Batch(lease.location().partition(), lease.deliveryCount()),
                         Collectors.mapping(lease -> lease.location().offset(), Collectors.toList())));
         List<LeaseAction> actions = new ArrayList<>();
-        batches.forEach((batch, offsets) ->
-                actions.add(new LeaseAction(batch.partition(), offsets, action, batch.deliveryCount(), -1, "")));
+        batches.forEach((batch, offsets) -> actions.add(LeaseAction.newBuilder()
+                .setPartition(CommonMessages.encode(batch.partition()))
+                .addAllOffsets(offsets)
+                .setAction(action)
+                .setDeliveryCount(batch.deliveryCount())
+                .build()));
         long deadline = backend.nowMillis().getAsLong()
                 + backend.timeouts().defaultTimeout().toMillis();
-        var unused = backend.coordinators(caller).settle(member.group(), member.memberId(), actions, false, deadline);
+        var unused = backend.coordinators(caller)
+                .settle(member.group(), member.memberId(), actions, /* kafka= */ false, deadline);
     }
 }

@@ -3,14 +3,15 @@ package io.millrace.api.share;
 import static io.millrace.api.group.GroupRequestValidator.check;
 import static io.millrace.api.group.GroupRequestValidator.checkName;
 import static io.millrace.api.group.GroupRequestValidator.checkTopics;
+import static io.millrace.coordinator.share.state.ShareMessages.command;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.ShareScanner;
-import io.millrace.coordinator.share.state.ShareCommand;
-import io.millrace.coordinator.share.state.ShareReply;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
@@ -32,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -69,18 +71,18 @@ public final class DeadLetterApi {
         check(request.getPageToken().matches("[0-9]{0,18}"), "page_token", "must be a next_page_token, or empty");
         long pageOffset = Long.parseLong("0" + request.getPageToken());
         backend.fetchQuota().require(caller.principal(), 0);
-        CompletionStage<Map<Long, ShareReply.RedriveProgress>> resolved = ofRoutes
+        CompletionStage<Map<Long, StoredCursor>> resolved = ofRoutes
                 ? CompletableFuture.completedFuture(Map.of())
                 : backend.coordinators()
                         .describe(request.getGroup(), backend.deadline(caller))
-                        .thenApply(group -> group.redrives());
+                        .thenApply(group -> group.getRedrivesMap());
         return resolved.thenCompose(offsets -> {
             PartitionKey partition = deadLetterPartition(request.getTopic()).orElse(null);
             if (partition == null) {
                 return CompletableFuture.completedFuture(ListDeadLettersResponse.getDefaultInstance());
             }
-            var progress = offsets.getOrDefault(partition.topicId(), ShareReply.RedriveProgress.NONE);
-            long from = Math.max(pageOffset, progress.resolvedOffset());
+            var progress = offsets.getOrDefault(partition.topicId(), StoredCursor.getDefaultInstance());
+            long from = Math.max(pageOffset, progress.getResolvedOffset());
             return backend.reader()
                     .read(
                             partition,
@@ -88,7 +90,8 @@ public final class DeadLetterApi {
                             SCAN_RECORDS_MAX,
                             SCAN_BYTES_MAX,
                             0,
-                            read -> page(request, progress.redrivenOffsets(), charged(read, caller)));
+                            read -> page(
+                                    request, new TreeSet<>(progress.getRedrivenOffsetsList()), charged(read, caller)));
         });
     }
 
@@ -156,10 +159,10 @@ public final class DeadLetterApi {
                             location.isPresent(),
                             "offset",
                             "is not a dead letter of this group; see `millrace dlq list`");
-                    var command = new ShareCommand.RedriveOne(
-                            group, ShareScanner.describe(location.orElseThrow(), topic, record));
+                    var command =
+                            command(group).setRedriveOne(ShareScanner.describe(location.orElseThrow(), topic, record));
                     return backend.coordinators(caller)
-                            .redriveOne(command, deadline)
+                            .send(command, deadline)
                             .thenApply(done -> RedriveDeadLetterResponse.getDefaultInstance());
                 });
     }
@@ -177,6 +180,7 @@ public final class DeadLetterApi {
                 .thenApply(done -> PurgeDeadLettersResponse.getDefaultInstance());
     }
 
+    /** Redrives or purges up to the current end. A message that fails again lands after it, so it cannot loop. */
     private CompletionStage<Void> resolve(String group, String topic, boolean redrive, RequestContext caller) {
         checkName("group", group);
         long topicId = backend.topics().topic(topic).id();
@@ -187,10 +191,13 @@ public final class DeadLetterApi {
         }
         return backend.reader()
                 .offsets(partition)
-                .thenApply(log -> new ShareCommand.ResolveDeadLetters(
-                        group, topicId, partition.topicId(), log.lastStableOffset(), redrive))
-                .thenCompose(command -> backend.coordinators(caller)
-                        .resolveDeadLetters(command, deadline)
+                .thenApply(log -> ShareCommand.ResolveDeadLetters.newBuilder()
+                        .setTopicId(topicId)
+                        .setDeadLetterTopicId(partition.topicId())
+                        .setEndOffset(log.lastStableOffset())
+                        .setRedrive(redrive))
+                .thenCompose(resolve -> backend.coordinators(caller)
+                        .send(command(group).setResolveDeadLetters(resolve), deadline)
                         .thenAccept(done -> {}));
     }
 

@@ -1,19 +1,25 @@
 package io.millrace.api.share;
 
+import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
+
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
-import io.millrace.coordinator.share.state.ShareReply.GroupSummary;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ShareGroupDescription;
+import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
@@ -44,14 +50,14 @@ public final class KafkaShareAdminApi {
     /** Returns the member count of each group that this broker coordinates. DESCRIBE on the cluster shows all. */
     public CompletionStage<Map<String, Integer>> listLocal(RequestContext caller) {
         boolean seesAll = access.allows(caller, Operation.DESCRIBE, Resource.CLUSTER);
-        Predicate<GroupSummary> visible = it -> !it.settingsOnly()
-                && (seesAll || access.allows(caller, Operation.DESCRIBE, Resource.group(it.group())));
+        Predicate<ShareGroupSummary> visible =
+                it -> seesAll || access.allows(caller, Operation.DESCRIBE, Resource.group(it.getGroup()));
         return backend.coordinators()
-                .list(backend.leaders()::isLedHere, backend.deadline(caller))
+                .list(backend.leaders()::isLedHere, /* kafka= */ true, backend.deadline(caller))
                 .thenApplyAsync(
                         groups -> groups.stream()
                                 .filter(visible)
-                                .collect(Collectors.toMap(GroupSummary::group, GroupSummary::members)),
+                                .collect(Collectors.toMap(ShareGroupSummary::getGroup, ShareGroupSummary::getMembers)),
                         backend.executor());
     }
 
@@ -61,11 +67,13 @@ public final class KafkaShareAdminApi {
                 .describe(name, backend.deadline(caller))
                 .thenComposeAsync(
                         group -> {
-                            if (group.settingsOnly()) {
+                            if (group.getSettingsOnly()) {
                                 throw new ApiError.UnknownGroup(name).asException();
                             }
                             Map<String, String> hosts = new HashMap<>();
-                            group.members().forEach(member -> hosts.put(member.memberId(), member.host()));
+                            for (ShareReply.MemberSummary summary : group.getMembersList()) {
+                                hosts.put(summary.getMember().getMemberId(), summary.getHost());
+                            }
                             return admin.describe(name, group, caller).thenApply(found -> new FoundGroup(found, hosts));
                         },
                         backend.executor());
@@ -77,7 +85,8 @@ public final class KafkaShareAdminApi {
         backend.requireGroup(caller, mayDescribe ? Operation.DESCRIBE : Operation.DESCRIBE_CONFIGS, group);
         return backend.coordinators()
                 .describe(group, backend.deadline(caller))
-                .thenApply(found -> new GroupSettings(found.settings(), found.overridden()))
+                .thenApply(found -> new GroupSettings(
+                        new TreeMap<>(found.getSettingsMap()), new TreeSet<>(found.getOverriddenList())))
                 .exceptionallyCompose(thrown -> ApiException.unwrap(thrown) instanceof ApiException known
                                 && known.error() instanceof ApiError.UnknownGroup
                         ? CompletableFuture.completedFuture(new GroupSettings(DEFAULTS, Set.of()))
@@ -99,16 +108,17 @@ public final class KafkaShareAdminApi {
         Map<String, ?> details = Map.of("settings", changes, "reset", reset);
         return access.audited(
                 caller, Resource.group(group), "alter-share-group", details, () -> backend.coordinators(caller)
-                        .alter(group, changes, reset, true, backend.deadline(caller))
+                        .alter(kafkaCommand(group), changes, reset, backend.deadline(caller))
                         .thenAccept(done -> {}));
     }
 
     /** Deletes a group. If it has Kafka's defaults, its settings remain. */
     public CompletionStage<Void> delete(String group, RequestContext caller) {
         backend.requireGroup(caller, Operation.DELETE, group);
+        var command = kafkaCommand(group).setDelete(ShareCommand.Delete.getDefaultInstance());
         return access.audited(
                 caller, Resource.group(group), "delete-share-group", Map.of(), () -> backend.coordinators()
-                        .delete(group, true, backend.deadline(caller))
+                        .send(command, backend.deadline(caller))
                         .thenAccept(done -> {}));
     }
 }

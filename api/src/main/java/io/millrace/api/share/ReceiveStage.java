@@ -99,6 +99,8 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
     private final class Logic extends TimerGraphStageLogic implements InHandler, OutHandler {
         private final CompletableFuture<Void> ended = new CompletableFuture<>();
         private final SettlementQueue settlements = new SettlementQueue();
+
+        /** Runs results inside the stage. Futures complete on other threads, and must not touch its fields. */
         private final AsyncCallback<Runnable> events = createAsyncCallback(event -> {
             event.run();
             advance();
@@ -111,8 +113,13 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         private @Nullable ShareSubscriber subscriber;
 
         private Phase phase = Phase.JOINING;
+
+        /** Leased messages that the client has not seen. They are either sent or returned. */
         private List<Delivery> unsent = List.of();
+
+        /** At least the number of messages that are unsent or being acquired. */
         private int credits;
+
         private boolean heartbeatInFlight;
         private boolean acquireInFlight;
         private long ticks;
@@ -128,6 +135,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
 
         @Override
         public void preStart() {
+            // An acquisition can complete after both ports have closed, and its leases must be returned.
             setKeepGoing(true);
             try {
                 streams.add(
@@ -209,6 +217,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             return new ApiError.InvalidRequest("subscribe", problem).asException();
         }
 
+        /** Ends the stream without leaving the group, so that the client can settle its leases on a new stream. */
         private void abort(Throwable cause) {
             if (!isClosed(out)) {
                 fail(out, cause);
@@ -216,6 +225,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             cancel(in);
         }
 
+        /** Does whatever the current state allows. Every event ends with it. */
         private void advance() {
             ShareSubscriber member = subscriber;
             if (member != null && isClosed(in) && !unsent.isEmpty()) {
@@ -266,7 +276,7 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             List<Settlement> batch = settlements.nextBatch();
             if (!batch.isEmpty()) {
                 send(
-                        () -> shares.settle(member.group(), member.memberId(), batch, false, caller),
+                        () -> shares.settle(member.group(), member.memberId(), batch, /* kafka= */ false, caller),
                         settlements::complete,
                         this::abort);
             }
@@ -275,9 +285,10 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                     acquire(member);
                 }
             } else if (settlements.isSettled() && !heartbeatInFlight) {
+                // Leaving earlier would return the leases that are being settled, or let a late heartbeat rejoin.
                 phase = Phase.LEAVING;
                 send(
-                        () -> shares.leave(member.group(), member.memberId(), false, caller),
+                        () -> shares.leave(member.group(), member.memberId(), /* keepsLeases= */ false, caller),
                         left -> phase = Phase.LEFT,
                         this::abort);
             }

@@ -1,12 +1,15 @@
 package io.millrace.api.share;
 
 import static io.millrace.api.group.GroupRequestValidator.checkName;
+import static io.millrace.coordinator.share.state.ShareMessages.command;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
-import io.millrace.coordinator.share.state.ShareReply;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -19,12 +22,15 @@ import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.ListShareGroupsResponse;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 
 /** The administration of share groups. {@code queues.proto} documents the operations and errors. Thread-safe. */
 public final class ShareAdminApi {
@@ -45,21 +51,14 @@ public final class ShareAdminApi {
 
     public CompletionStage<ListShareGroupsResponse> listShareGroups(
             ListShareGroupsRequest request, RequestContext caller) {
+        Predicate<ShareGroupSummary> visible =
+                it -> access.allows(caller, Operation.DESCRIBE, Resource.group(it.getGroup()));
         return coordinators
-                .list(coordinator -> true, backend.deadline(caller))
+                .list(coordinator -> true, /* kafka= */ false, backend.deadline(caller))
                 .thenApplyAsync(
-                        groups -> {
-                            ListShareGroupsResponse.Builder response = ListShareGroupsResponse.newBuilder();
-                            for (ShareReply.GroupSummary group : groups) {
-                                if (access.allows(caller, Operation.DESCRIBE, Resource.group(group.group()))) {
-                                    response.addGroupsBuilder()
-                                            .setGroup(group.group())
-                                            .setMembers(group.members())
-                                            .setPaused(group.paused());
-                                }
-                            }
-                            return response.build();
-                        },
+                        groups -> ListShareGroupsResponse.newBuilder()
+                                .addAllGroups(groups.stream().filter(visible).toList())
+                                .build(),
                         backend.executor());
     }
 
@@ -80,13 +79,12 @@ public final class ShareAdminApi {
                     checkName("group", group);
                     return backend.coordinators(caller)
                             .alter(
-                                    group,
+                                    command(group),
                                     request.getSettingsMap(),
                                     request.getResetList(),
-                                    false,
                                     backend.deadline(caller))
                             .thenApply(altered -> AlterShareGroupResponse.newBuilder()
-                                    .putAllSettings(altered.settings())
+                                    .putAllSettings(new TreeMap<>(altered.getSettingsMap()))
                                     .build());
                 });
     }
@@ -97,7 +95,7 @@ public final class ShareAdminApi {
         return access.change(caller, Operation.DELETE, Resource.group(group), "delete-share-group", Map.of(), () -> {
             checkName("group", group);
             return coordinators
-                    .delete(group, false, backend.deadline(caller))
+                    .send(command(group).setDelete(ShareCommand.Delete.getDefaultInstance()), backend.deadline(caller))
                     .thenApply(done -> DeleteShareGroupResponse.getDefaultInstance());
         });
     }
@@ -105,23 +103,19 @@ public final class ShareAdminApi {
     CompletionStage<ShareGroupDescription> describe(String name, ShareReply.Described group, RequestContext caller) {
         ShareGroupDescription.Builder description = ShareGroupDescription.newBuilder()
                 .setGroup(name)
-                .putAllSettings(group.settings())
-                .setPaused(group.paused())
-                .setCoordinator(group.coordinator());
-        for (ShareReply.MemberSummary member : group.members()) {
-            description
-                    .addMembersBuilder()
-                    .setMemberId(member.memberId())
-                    .setClientId(member.clientId())
-                    .setLeased(member.leased())
-                    .addAllTopics(member.topicIds().stream()
-                            .flatMap(id -> visibleName(id, caller).stream())
-                            .toList());
+                .putAllSettings(new TreeMap<>(group.getSettingsMap()))
+                .setPaused(group.getPaused())
+                .setCoordinator(group.getCoordinator());
+        for (ShareReply.MemberSummary member : group.getMembersList()) {
+            List<String> topics = member.getTopicIdsList().stream()
+                    .flatMap(id -> visibleName(id, caller).stream())
+                    .toList();
+            description.addMembers(member.getMember().toBuilder().addAllTopics(topics));
         }
         List<CompletableFuture<ShareGroupPartition>> partitions = new ArrayList<>();
-        boolean readCommitted = ShareSettings.of(group.settings()).readCommitted();
-        for (ShareReply.PartitionProgress progress : group.partitions()) {
-            visibleName(progress.partition().topicId(), caller)
+        boolean readCommitted = ShareSettings.of(group.getSettingsMap()).readCommitted();
+        for (ShareReply.PartitionProgress progress : group.getPartitionsList()) {
+            visibleName(progress.getPartition().getTopicId(), caller)
                     .ifPresent(topic -> partitions.add(
                             withBacklog(topic, progress, readCommitted).toCompletableFuture()));
         }
@@ -136,19 +130,13 @@ public final class ShareAdminApi {
     private CompletionStage<ShareGroupPartition> withBacklog(
             String topic, ShareReply.PartitionProgress progress, boolean readCommitted) {
         return backend.reader()
-                .offsets(progress.partition())
+                .offsets(CommonMessages.decode(progress.getPartition()))
                 .thenApply(log -> (readCommitted ? log.lastStableOffset() : log.highWatermark())
-                        - Math.max(log.logStartOffset(), progress.scannedOffset()))
+                        - Math.max(log.logStartOffset(), progress.getScannedOffset()))
                 .exceptionally(unavailable -> 0L)
-                .thenApply(unread -> ShareGroupPartition.newBuilder()
+                .thenApply(unread -> progress.getSummary().toBuilder()
                         .setTopic(topic)
-                        .setPartition(progress.partition().partition())
-                        .setStartOffset(Math.max(0, progress.startOffset()))
-                        .setBacklog(progress.tracked() + Math.max(0, unread))
-                        .setLeased(progress.leased())
-                        .setDelayed(progress.delayed())
-                        .setDeadLettered(progress.deadLettered())
-                        .setLost(progress.lost())
+                        .setBacklog(progress.getSummary().getBacklog() + Math.max(0, unread))
                         .build());
     }
 

@@ -4,18 +4,20 @@ import static io.millrace.api.group.GroupRequestValidator.check;
 import static io.millrace.api.group.GroupRequestValidator.checkName;
 import static io.millrace.api.group.GroupRequestValidator.checkOptional;
 import static io.millrace.api.group.GroupRequestValidator.checkTopics;
+import static io.millrace.coordinator.share.state.ShareMessages.command;
 
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.request.RequestContext;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.ShareCommand.LeaseAction;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.DeadLetterHeaders;
+import io.millrace.coordinator.share.state.Lease;
 import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.ShareCommand;
-import io.millrace.coordinator.share.state.ShareCommand.Action;
-import io.millrace.coordinator.share.state.ShareCommand.LeaseAction;
-import io.millrace.coordinator.share.state.ShareReply;
-import io.millrace.coordinator.share.state.ShareReply.Lease;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
 import io.millrace.protocol.PartitionKey;
@@ -37,6 +39,7 @@ import java.util.concurrent.CompletionStage;
  */
 public final class ShareApi {
     private static final int MEMBER_ID_LENGTH_MAX = 64;
+    private static final int REASON_LENGTH_MAX = 256;
     private static final int TOPICS_MAX = 100;
     private static final int TOPIC_LENGTH_MAX =
             TopicName.LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
@@ -56,26 +59,27 @@ public final class ShareApi {
      * @return whether the group's start offsets are fixed, so that it receives all later records
      */
     public CompletionStage<Boolean> heartbeat(ShareSubscriber member, RequestContext caller) {
-        return join(member, Optional.empty(), caller).thenApply(ShareReply.Joined::ready);
+        return join(member, Optional.empty(), caller).thenApply(ShareReply.Joined::getReady);
     }
 
     /** Like {@link #heartbeat}, but a new group gets Kafka's defaults. Returns the heartbeat interval in ms. */
     public CompletionStage<Integer> kafkaHeartbeat(ShareSubscriber member, String host, RequestContext caller) {
-        return join(member, Optional.of(host), caller).thenApply(ShareReply.Joined::heartbeatMillis);
+        return join(member, Optional.of(host), caller).thenApply(ShareReply.Joined::getHeartbeatMillis);
     }
 
     private CompletionStage<ShareReply.Joined> join(
             ShareSubscriber member, Optional<String> kafkaHost, RequestContext caller) {
         List<TopicMetadata> topics = existingTopics(member, caller);
+        var heartbeat = ShareCommand.Heartbeat.newBuilder()
+                .setMemberId(member.memberId())
+                .setClientId(member.clientId())
+                .setRunAs(CommonMessages.encode(backend.access().runAs(caller)))
+                .setHost(kafkaHost.orElse(""));
+        topics.forEach(topic -> heartbeat.addTopics(ShareConversions.toSubscribed(topic)));
+        var command = command(member.group()).setKafka(kafkaHost.isPresent()).setHeartbeat(heartbeat);
         return backend.coordinators(caller)
-                .heartbeat(
-                        member.group(),
-                        member.memberId(),
-                        member.clientId(),
-                        topics,
-                        backend.access().runAs(caller),
-                        kafkaHost,
-                        backend.deadline(caller));
+                .sendOrCreate(command, backend.deadline(caller))
+                .thenApply(ShareReply::getJoined);
     }
 
     /**
@@ -108,7 +112,7 @@ public final class ShareApi {
     /**
      * Applies settlements in order. An invalid one does not affect the others.
      *
-     * @param kafka see {@link ShareCommand.Settle}
+     * @param kafka whether Kafka's rules apply; see {@link ShareCommand.Settle}
      * @return the failures, ordered by index; all other settlements are durable
      */
     public CompletionStage<List<SettlementError>> settle(
@@ -122,6 +126,7 @@ public final class ShareApi {
                 .deniedTopics(caller, Operation.READ, settlements.stream().map(Settlement::getTopic));
         List<SettlementError> errors = new ArrayList<>();
         List<LeaseAction> actions = new ArrayList<>();
+        // The position of each action among the settlements, because the invalid ones are not sent.
         List<Integer> indexes = new ArrayList<>();
         for (int i = 0; i < settlements.size(); i++) {
             try {
@@ -137,8 +142,8 @@ public final class ShareApi {
                     ApiError error = thrown == null ? new ApiError.LeaseExpired(group) : expected(thrown);
                     for (int i = 0; i < actions.size(); i++) {
                         List<Long> failed = thrown == null
-                                ? notLeased.get(i)
-                                : actions.get(i).offsets();
+                                ? notLeased.get(i).getOffsetsList()
+                                : actions.get(i).getOffsetsList();
                         if (!failed.isEmpty()) {
                             errors.add(new SettlementError(indexes.get(i), failed, error));
                         }
@@ -151,16 +156,20 @@ public final class ShareApi {
     /** Leaves a group. Unless the member keeps its leases, they end at once, and their delivery is not counted. */
     public CompletionStage<Void> leave(String group, String memberId, boolean keepsLeases, RequestContext caller) {
         requireMember(group, memberId, caller);
+        var leave = ShareCommand.Leave.newBuilder().setMemberId(memberId).setKeepsLeases(keepsLeases);
         return backend.coordinators(caller)
-                .leave(new ShareCommand.Leave(group, memberId, keepsLeases), backend.deadline(caller))
+                .send(command(group).setLeave(leave), backend.deadline(caller))
                 .thenAccept(done -> {});
     }
 
     /** Releases the leases of the caller's own session, which needs no rights. After a failure, they expire. */
     public CompletionStage<Void> endSession(ShareSubscriber member, boolean disconnected, RequestContext caller) {
-        var command = new ShareCommand.EndSession(member.group(), member.memberId(), member.sessionId(), disconnected);
-        return CompletableFuture.completedFuture(command)
-                .thenCompose(end -> backend.coordinators(caller).endSession(end, backend.deadline(caller)))
+        var end = ShareCommand.EndSession.newBuilder()
+                .setMemberId(member.memberId())
+                .setSessionId(member.sessionId())
+                .setDisconnected(disconnected);
+        return CompletableFuture.completedFuture(command(member.group()).setEndSession(end))
+                .thenCompose(command -> backend.coordinators(caller).send(command, backend.deadline(caller)))
                 .handle((done, thrown) -> null);
     }
 
@@ -221,6 +230,7 @@ public final class ShareApi {
             throw denial.asException();
         }
         TopicMetadata topic = backend.topics().topic(settlement.getTopic());
+        // A recreated topic has the same offsets. A late settlement must not finish its messages.
         if (settlement.getTopicId() != 0 && settlement.getTopicId() != topic.id()) {
             throw new ApiError.UnknownTopic(topic.name()).asException();
         }
@@ -234,13 +244,25 @@ public final class ShareApi {
                         throw new ApiError.InvalidRequest("action", "must be ACKNOWLEDGE, RELEASE, REJECT or RENEW")
                                 .asException();
                 };
-        return new LeaseAction(
-                new PartitionKey(topic.id(), settlement.getPartition()),
-                settlement.getOffsetsList(),
-                action,
-                settlement.getDeliveryCount(),
-                settlement.hasDelayMillis() ? Integer.toUnsignedLong(settlement.getDelayMillis()) : -1,
-                settlement.getReason());
+        LeaseAction.Builder converted = LeaseAction.newBuilder()
+                .setPartition(CommonMessages.encode(new PartitionKey(topic.id(), settlement.getPartition())))
+                .addAllOffsets(settlement.getOffsetsList())
+                .setAction(action)
+                .setDeliveryCount(settlement.getDeliveryCount())
+                .setReason(truncated(settlement.getReason()));
+        if (settlement.hasDelayMillis()) {
+            converted.setDelayMillis(Integer.toUnsignedLong(settlement.getDelayMillis()));
+        }
+        return converted.build();
+    }
+
+    /** Never splits a surrogate pair, because protobuf logs a stack trace for half of one. */
+    private static String truncated(String reason) {
+        if (reason.length() <= REASON_LENGTH_MAX) {
+            return reason;
+        }
+        boolean splitsPair = Character.isLowSurrogate(reason.charAt(REASON_LENGTH_MAX));
+        return reason.substring(0, REASON_LENGTH_MAX - (splitsPair ? 1 : 0));
     }
 
     private static ApiError expected(Throwable thrown) {

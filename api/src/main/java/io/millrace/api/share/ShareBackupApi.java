@@ -1,15 +1,24 @@
 package io.millrace.api.share;
 
+import static io.millrace.api.group.GroupRequestValidator.check;
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+
 import io.millrace.api.group.GroupRequestValidator;
 import io.millrace.api.request.RequestContext;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.SharePortableState;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDelivery;
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.share.DeadLetterHeaders;
-import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.PortableShareState;
+import io.millrace.coordinator.share.ShareCoordinatorClient;
+import io.millrace.coordinator.share.state.ShareBackups;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.ExportShareGroupRequest;
 import io.millrace.protocol.v1.ExportShareGroupResponse;
@@ -17,7 +26,6 @@ import io.millrace.protocol.v1.ImportStateResponse;
 import io.millrace.protocol.v1.ShareGroupBackup;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.LongStream;
 
@@ -37,13 +45,15 @@ public final class ShareBackupApi {
         String group = request.getGroup();
         return backend.access().asSuperUser(caller, "export-share-group", Map.of("group", group), () -> {
             GroupRequestValidator.checkName("group", group);
+            var export = ShareCommand.Export.newBuilder().setAfterSequence(request.getAfter());
             return backend.coordinators()
-                    .exportState(group, request.getAfter(), backend.deadline(caller))
+                    .send(command(group).setExportState(export), backend.deadline(caller))
+                    .thenApply(ShareReply::getExported)
                     .thenApplyAsync(
                             page -> ExportShareGroupResponse.newBuilder()
-                                    .setState(toProto(page.state()).setGroup(group))
-                                    .setPageEnd(page.pageEnd())
-                                    .setGroupEnd(page.groupEnd())
+                                    .setState(toProto(page.getState()).setGroup(group))
+                                    .setPageEnd(page.getPageEnd())
+                                    .setGroupEnd(page.getGroupEnd())
                                     .build(),
                             backend.executor());
         });
@@ -54,81 +64,80 @@ public final class ShareBackupApi {
         return backend.access().asSuperUser(caller, "import-share-group", Map.of("group", group), () -> {
             GroupRequestValidator.checkName("group", group);
             check(
-                    request.getMessagesCount() <= PortableShareState.MESSAGES_MAX,
+                    request.getMessagesCount() <= ShareBackups.MESSAGES_MAX,
                     "messages",
-                    "must have at most " + PortableShareState.MESSAGES_MAX + " elements");
-            var state = new PortableShareState(
-                    request.getSettingsMap(),
-                    request.getCursorsList().stream().map(this::cursor).toList(),
-                    request.getMessagesList().stream().map(this::message).toList());
+                    "must have at most " + ShareBackups.MESSAGES_MAX + " elements");
+            var state = SharePortableState.newBuilder().putAllSettings(request.getSettingsMap());
+            request.getCursorsList().forEach(cursor -> state.addCursors(cursor(cursor)));
+            request.getMessagesList().forEach(message -> state.addMessages(message(message)));
+            ShareCoordinatorClient.validate(request.getSettingsMap(), List.of());
             return backend.coordinators()
-                    .importState(group, state, backend.deadline(caller))
-                    .thenApply(done -> ImportStateResponse.newBuilder()
-                            .setKeptExisting(done.keptExisting())
-                            .build());
+                    .sendOrCreate(command(group).setImportState(state), backend.deadline(caller))
+                    .thenApply(ShareReply::getImported);
         });
     }
 
-    private ShareGroupBackup.Builder toProto(PortableShareState state) {
-        ShareGroupBackup.Builder backup = ShareGroupBackup.newBuilder().putAllSettings(state.settings());
-        for (PortableShareState.Cursor cursor : state.cursors()) {
+    private ShareGroupBackup.Builder toProto(SharePortableState state) {
+        ShareGroupBackup.Builder backup = ShareGroupBackup.newBuilder().putAllSettings(state.getSettingsMap());
+        for (StoredCursor cursor : state.getCursorsList()) {
             backup.addCursorsBuilder()
-                    .setTopic(nameOf(cursor.key()))
-                    .setPartition(cursor.key().partition())
-                    .setPosition(cursor.position())
-                    .setDeadLettered(cursor.deadLettered())
-                    .setRedriveEnd(cursor.redriveEnd())
-                    .setResolvedEnd(cursor.resolvedEnd())
-                    .addAllRedrivenOffsets(cursor.redrivenOffsets());
+                    .setTopic(nameOf(cursor.getTopicId()))
+                    .setPartition(cursor.getPartition())
+                    .setPosition(cursor.getPosition())
+                    .setDeadLettered(cursor.getDeadLettered())
+                    .setRedriveEnd(cursor.getEndOffset())
+                    .setResolvedEnd(cursor.getResolvedOffset())
+                    .addAllRedrivenOffsets(cursor.getRedrivenOffsetsList());
         }
-        for (PortableShareState.Unfinished message : state.messages()) {
-            MessageLocation location = message.location();
+        for (StoredShareMessage message : state.getMessagesList()) {
+            StoredDelivery delivery = message.getDelivery();
             var added = backup.addMessagesBuilder()
-                    .setTopic(nameOf(location.partition()))
-                    .setPartition(location.partition().partition())
-                    .setOffset(location.offset())
-                    .setKeyHash(message.keyHash())
-                    .setTimestampMillis(message.timestampMillis())
-                    .setSizeBytes(message.sizeBytes())
-                    .setDeliveries(message.deliveries())
-                    .setRetryAtMillis(message.retryAtMillis());
-            message.failure().ifPresent(added::setFailure);
-            if (location.redriven()) {
-                added.setDeadLetterOffset(location.deadLetterOffset());
+                    .setTopic(nameOf(message.getTopicId()))
+                    .setPartition(message.getPartition())
+                    .setOffset(message.getOffset())
+                    .setKeyHash(message.getKeyHash())
+                    .setTimestampMillis(message.getTimestampMillis())
+                    .setSizeBytes(message.getSizeBytes())
+                    .setDeliveries(delivery.getCount())
+                    .setRetryAtMillis(delivery.getRetryAtMillis());
+            if (delivery.getStatus() == Status.FAILED) {
+                added.setFailure(delivery.getReason());
+            }
+            if (message.getDeadLetterTopicId() != 0) {
+                added.setDeadLetterOffset(message.getDeadLetterOffset());
             }
         }
         return backup;
     }
 
-    private String nameOf(PartitionKey partition) {
+    private String nameOf(long topicId) {
         return backend.topics()
-                .topicWithId(partition.topicId())
+                .topicWithId(topicId)
                 .orElseThrow(
                         () -> new ApiError.CoordinatorUnavailable("a topic of the group is being created or deleted")
                                 .asException())
                 .name();
     }
 
-    private PortableShareState.Cursor cursor(ShareGroupBackup.Cursor cursor) {
+    private StoredCursor.Builder cursor(ShareGroupBackup.Cursor cursor) {
         boolean redrives = cursor.getPartition() == REDRIVE_PARTITION;
         check(cursor.getPosition() >= (redrives ? 0 : ShareEffect.UNDECIDED), "cursors", "a position is negative");
         check(
                 cursor.getRedrivenOffsetsCount() <= ShareLimits.SINGLE_REDRIVES_MAX,
                 "redriven_offsets",
                 "must have at most " + ShareLimits.SINGLE_REDRIVES_MAX + " elements");
-        long topicId =
-                keyOf(cursor.getTopic(), redrives ? 0 : cursor.getPartition()).topicId();
-        return new PortableShareState.Cursor(
-                new PartitionKey(topicId, cursor.getPartition()),
-                redrives ? deadLetterTopicId(cursor.getTopic()) : 0,
-                cursor.getPosition(),
-                cursor.getDeadLettered(),
-                cursor.getRedriveEnd(),
-                cursor.getResolvedEnd(),
-                redrives ? cursor.getRedrivenOffsetsList() : List.of());
+        return StoredCursor.newBuilder()
+                .setTopicId(idOf(cursor.getTopic(), redrives ? 0 : cursor.getPartition()))
+                .setPartition(cursor.getPartition())
+                .setDeadLetterTopicId(redrives ? deadLetterTopicId(cursor.getTopic()) : 0)
+                .setPosition(cursor.getPosition())
+                .setDeadLettered(cursor.getDeadLettered())
+                .setEndOffset(cursor.getRedriveEnd())
+                .setResolvedOffset(cursor.getResolvedEnd())
+                .addAllRedrivenOffsets(redrives ? cursor.getRedrivenOffsetsList() : List.of());
     }
 
-    private PortableShareState.Unfinished message(ShareGroupBackup.Unfinished message) {
+    private StoredShareMessage.Builder message(ShareGroupBackup.Unfinished message) {
         check(
                 LongStream.of(
                                 message.getOffset(),
@@ -143,34 +152,31 @@ public final class ShareBackupApi {
                 message.getFailure().length() <= FAILURE_LENGTH_MAX,
                 "failure",
                 "must have at most " + FAILURE_LENGTH_MAX + " characters");
-        return new PortableShareState.Unfinished(
-                new MessageLocation(
-                        keyOf(message.getTopic(), message.getPartition()),
-                        message.getOffset(),
-                        message.hasDeadLetterOffset() ? deadLetterTopicId(message.getTopic()) : 0,
-                        message.getDeadLetterOffset()),
-                message.getKeyHash(),
-                message.getTimestampMillis(),
-                message.getSizeBytes(),
-                message.getDeliveries(),
-                message.getRetryAtMillis(),
-                message.hasFailure() ? Optional.of(message.getFailure()) : Optional.empty());
+        Status unlessFailed = message.getRetryAtMillis() > 0 ? Status.DELAYED : Status.AVAILABLE;
+        return StoredShareMessage.newBuilder()
+                .setTopicId(idOf(message.getTopic(), message.getPartition()))
+                .setPartition(message.getPartition())
+                .setOffset(message.getOffset())
+                .setDeadLetterTopicId(message.hasDeadLetterOffset() ? deadLetterTopicId(message.getTopic()) : 0)
+                .setDeadLetterOffset(message.getDeadLetterOffset())
+                .setKeyHash(message.getKeyHash())
+                .setTimestampMillis(message.getTimestampMillis())
+                .setSizeBytes(message.getSizeBytes())
+                .setDelivery(StoredDelivery.newBuilder()
+                        .setStatus(message.hasFailure() ? Status.FAILED : unlessFailed)
+                        .setCount(message.getDeliveries())
+                        .setRetryAtMillis(message.getRetryAtMillis())
+                        .setReason(message.getFailure()));
     }
 
     private long deadLetterTopicId(String topic) {
-        return keyOf(DeadLetterHeaders.topicOf(topic), 0).topicId();
+        return idOf(DeadLetterHeaders.topicOf(topic), 0);
     }
 
-    private PartitionKey keyOf(String name, int partition) {
+    /** Returns the id of a topic, and throws unless the topic has the partition. */
+    private long idOf(String name, int partition) {
         check(!TopicName.isInternal(name), "topic", "a share group cannot read an internal topic");
         TopicMetadata topic = backend.topics().topic(name);
-        return new PartitionKey(
-                topic.id(), backend.topics().partition(topic, partition).partition());
-    }
-
-    private static void check(boolean condition, String field, String rule) {
-        if (!condition) {
-            throw new ApiError.InvalidRequest(field, rule).asException();
-        }
+        return backend.topics().partition(topic, partition).key().topicId();
     }
 }

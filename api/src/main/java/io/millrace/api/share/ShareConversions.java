@@ -1,5 +1,7 @@
 package io.millrace.api.share;
 
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.record.StoredRecord;
@@ -8,9 +10,16 @@ import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.LeasedMessages;
 import io.millrace.protocol.v1.Record;
 
-/** The conversion of leased messages and dead letters to their gRPC messages. It does not copy payloads. */
+/** The conversion of topics, leased messages and dead letters to protobuf messages. It does not copy payloads. */
 final class ShareConversions {
     private ShareConversions() {}
+
+    static ShareCommand.SubscribedTopic.Builder toSubscribed(TopicMetadata topic) {
+        return ShareCommand.SubscribedTopic.newBuilder()
+                .setName(topic.name())
+                .setId(topic.id())
+                .setPartitions(topic.partitionCount());
+    }
 
     static LeasedMessages toProto(Delivery delivery) {
         LeasedMessages.Builder messages = LeasedMessages.newBuilder()

@@ -2,12 +2,16 @@ package io.millrace.api.share;
 
 import static io.millrace.api.group.GroupRequestValidator.check;
 import static io.millrace.api.group.GroupRequestValidator.checkName;
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.state.ShareMessages.kafkaCommand;
 
 import io.millrace.api.group.GroupApi;
 import io.millrace.api.request.RequestContext;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient.Reset;
-import io.millrace.coordinator.share.state.ShareCommand;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.state.ShareLimits;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -21,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -68,11 +73,16 @@ public final class ShareOffsetsApi {
                     return new Positions(List.of(), offsets);
                 }
                 throw new CompletionException(ApiException.unwrap(thrown));
-            } else if (!described.members().isEmpty()) {
-                throw new ApiError.GroupNotEmpty(group, described.members().size()).asException();
+            } else if (described.getMembersCount() > 0) {
+                // This also covers a dry run. The coordinator checks again, because a member can join meanwhile.
+                throw new ApiError.GroupNotEmpty(group, described.getMembersCount()).asException();
             }
-            described.partitions().forEach(it -> offsets.put(it.partition(), Math.max(0, it.startOffset())));
-            return new Positions(described.topicIds(), offsets);
+            for (ShareReply.PartitionProgress progress : described.getPartitionsList()) {
+                offsets.put(
+                        CommonMessages.decode(progress.getPartition()),
+                        progress.getSummary().getStartOffset());
+            }
+            return new Positions(described.getTopicIdsList(), offsets);
         });
     }
 
@@ -80,12 +90,10 @@ public final class ShareOffsetsApi {
             ResetOffsetsRequest request, List<Reset> plan, RequestContext caller, long deadline) {
         Map<PartitionKey, Long> offsets = new TreeMap<>();
         plan.forEach(reset -> offsets.put(reset.partition().key(), reset.after()));
-        List<ShareCommand.StartOffsets> starts = byTopic(offsets);
+        var command = command(request.getGroup()).setReset(resetTo(offsets));
         return request.getDryRun() || plan.isEmpty()
                 ? CompletableFuture.completedFuture(plan)
-                : backend.coordinators(caller)
-                        .setStartOffsets(request.getGroup(), starts, /* kafka= */ false, deadline)
-                        .thenApply(done -> plan);
+                : backend.coordinators(caller).sendOrCreate(command, deadline).thenApply(done -> plan);
     }
 
     /** Returns a topic whose start offsets the caller may change. Throws an {@link ApiException} for any other. */
@@ -101,15 +109,15 @@ public final class ShareOffsetsApi {
         backend.requireGroup(caller, Operation.READ, group);
         Map<PartitionKey, Long> offsets = new TreeMap<>();
         wanted.forEach(it -> offsets.put(new PartitionKey(it.topic().id(), it.partition()), it.offset()));
-        List<ShareCommand.StartOffsets> starts = byTopic(offsets);
+        ShareCommand.Reset reset = resetTo(offsets);
         var details = Map.of(
                 "offsets",
-                starts.stream()
-                        .map(it -> it.topic().name() + " " + it.offsets())
+                reset.getStartsList().stream()
+                        .map(it -> it.getTopic().getName() + " " + new TreeMap<>(it.getOffsetsMap()))
                         .toList());
         return backend.access()
                 .audited(caller, Resource.group(group), RESET_ACTION, details, () -> backend.coordinators(caller)
-                        .setStartOffsets(group, starts, /* kafka= */ true, backend.deadline(caller))
+                        .sendOrCreate(kafkaCommand(group).setReset(reset), backend.deadline(caller))
                         .thenAccept(done -> {}));
     }
 
@@ -117,30 +125,32 @@ public final class ShareOffsetsApi {
     public CompletionStage<Set<Long>> delete(String group, Collection<ResettableTopic> topics, RequestContext caller) {
         backend.requireGroup(caller, Operation.DELETE, group);
         check(topics.size() <= ENTRIES_MAX, "topics", "must have at most " + ENTRIES_MAX + " entries");
-        List<Long> ids = topics.stream().map(ResettableTopic::id).toList();
+        var reset = ShareCommand.Reset.newBuilder();
+        topics.forEach(topic -> reset.addRemovedTopicIds(topic.id()));
         var details =
                 Map.of("topics", topics.stream().map(ResettableTopic::name).toList());
         return backend.access()
                 .audited(caller, Resource.group(group), "delete-share-offsets", details, () -> backend.coordinators(
                                 caller)
-                        .deleteStartOffsets(group, ids, backend.deadline(caller)));
+                        .send(kafkaCommand(group).setReset(reset), backend.deadline(caller))
+                        .thenApply(reply -> new TreeSet<>(reply.getWasReset().getRemovedTopicIdsList())));
     }
 
-    private List<ShareCommand.StartOffsets> byTopic(Map<PartitionKey, Long> offsets) {
+    private ShareCommand.Reset resetTo(Map<PartitionKey, Long> offsets) {
         check(offsets.size() <= ENTRIES_MAX, "partitions", "must have at most " + ENTRIES_MAX + " entries");
-        Map<Long, ShareCommand.StartOffsets> starts = new TreeMap<>();
-        offsets.forEach((key, offset) -> starts.computeIfAbsent(key.topicId(), this::withoutOffsets)
-                .offsets()
-                .put(key.partition(), offset));
-        return List.copyOf(starts.values());
+        Map<Long, ShareCommand.StartOffsets.Builder> starts = new TreeMap<>();
+        offsets.forEach((key, offset) ->
+                starts.computeIfAbsent(key.topicId(), this::withoutOffsets).putOffsets(key.partition(), offset));
+        var reset = ShareCommand.Reset.newBuilder();
+        starts.values().forEach(reset::addStarts);
+        return reset.build();
     }
 
-    private ShareCommand.StartOffsets withoutOffsets(long topicId) {
+    private ShareCommand.StartOffsets.Builder withoutOffsets(long topicId) {
         TopicMetadata topic = backend.topics()
                 .topicWithId(topicId)
                 .orElseThrow(() -> new ApiError.UnknownTopic("id " + topicId).asException());
         ShareApi.checkConsumable(List.of(topic.name()));
-        return new ShareCommand.StartOffsets(
-                new ShareCommand.SubscribedTopic(topic.name(), topicId, topic.partitionCount()), new TreeMap<>());
+        return ShareCommand.StartOffsets.newBuilder().setTopic(ShareConversions.toSubscribed(topic));
     }
 }

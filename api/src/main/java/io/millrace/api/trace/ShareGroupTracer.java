@@ -3,17 +3,15 @@ package io.millrace.api.trace;
 import io.millrace.api.share.ShareBackend;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.format.ShareReply.GroupTrace;
+import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.share.DeadLetterHeaders;
-import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.ShareReply;
-import io.millrace.coordinator.share.state.ShareReply.GroupTrace;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.net.ClientText;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
-import io.millrace.protocol.v1.MessagePosition;
 import io.millrace.protocol.v1.ShareMessage;
 import io.millrace.protocol.v1.ShareMessage.State;
 import java.time.Instant;
@@ -70,10 +68,10 @@ final class ShareGroupTracer {
 
     private List<GroupTrace> usableGroups(List<Optional<List<GroupTrace>>> replies) {
         List<GroupTrace> usable = new ArrayList<>();
-        for (GroupTrace group : context.visibleGroups("share", replies, GroupTrace::group)) {
-            if (group.damaged()) {
+        for (GroupTrace group : context.visibleGroups("share", replies, GroupTrace::getGroup)) {
+            if (group.getDamaged()) {
                 context.warnings()
-                        .add("The stored state of share group " + ClientText.escape(group.group()) + " is damaged.");
+                        .add("The stored state of share group " + ClientText.escape(group.getGroup()) + " is damaged.");
             } else {
                 usable.add(group);
             }
@@ -88,9 +86,9 @@ final class ShareGroupTracer {
     /** Searches the dead-letter topic once, for all groups that may have written the message to it. */
     private CompletionStage<Letters> findLetters(List<GroupTrace> groups) {
         Set<String> names = groups.stream()
-                .filter(group -> !aborted || !group.readCommitted())
-                .filter(group -> group.scanned() && group.message().isEmpty() && group.deadLettered() > 0)
-                .map(GroupTrace::group)
+                .filter(group -> !aborted || !group.getReadCommitted())
+                .filter(group -> group.getScanned() && !group.hasMessage() && group.getDeadLettered() > 0)
+                .map(GroupTrace::getGroup)
                 .collect(Collectors.toSet());
         if (names.isEmpty()) {
             return noLetters("");
@@ -134,98 +132,80 @@ final class ShareGroupTracer {
     }
 
     private ShareMessage.Builder describe(GroupTrace group, Letters letters) {
-        String pause = group.paused() ? " The circuit breaker has paused the group." : "";
-        if (group.message().isPresent()) {
-            ShareMessage.Builder message =
-                    unfinished(group.group(), target.topic(), group.message().get());
+        String pause = group.getPaused() ? " The circuit breaker has paused the group." : "";
+        if (group.hasMessage()) {
+            ShareMessage.Builder message = unfinished(target.topic(), group.getMessage());
             return message.setSummary(message.getSummary() + pause)
-                    .setFailureReason(mayReadLetters() ? group.message().get().reason() : "");
+                    .setFailureReason(mayReadLetters() ? group.getMessage().getFailureReason() : "");
         }
-        ShareMessage.Builder message = newMessage(group.group(), target.topic(), target.partition(), record.offset());
-        Letter letter = letters.byGroup().get(group.group());
-        if (!group.scanned()) {
+        ShareMessage.Builder message = ShareMessage.newBuilder()
+                .setGroup(group.getGroup())
+                .setTopic(target.topic())
+                .setPartition(target.partition())
+                .setOffset(record.offset());
+        Letter letter = letters.byGroup().get(group.getGroup());
+        if (!group.getScanned()) {
             return message.setState(State.NOT_READ).setSummary("The group has not read this far yet." + pause);
-        } else if (aborted && group.readCommitted()) {
+        } else if (aborted && group.getReadCommitted()) {
             return message.setState(State.DONE).setSummary("Skipped, because its transaction aborted.");
         } else if (letter != null) {
-            return withLetter(message, letter, group.redrive());
+            return withLetter(message, letter, group.getRedrive());
         }
-        RecordFilter.Result filtered = RecordFilter.compile(group.filter()).test(record);
+        RecordFilter.Result filtered = RecordFilter.compile(group.getFilter()).test(record);
         if (filtered != RecordFilter.Result.MATCH) {
             String verb = filtered == RecordFilter.Result.FAILED ? "fails on" : "excludes";
             return message.setState(State.FILTERED).setSummary("The group's current filter " + verb + " it.");
-        } else if (group.deadLettered() > 0 && !letters.caveat().isEmpty()) {
+        } else if (group.getDeadLettered() > 0 && !letters.caveat().isEmpty()) {
             context.warnings().add("Dead letters may be missing: " + letters.caveat() + ".");
             return message.setState(State.DONE)
                     .setSummary("Finished. It may be a dead letter, but " + letters.caveat() + ".");
         }
         return message.setState(State.DONE)
-                .setSummary((group.discards() ? "Acknowledged or discarded" : "Acknowledged")
+                .setSummary((group.getDiscards() ? "Acknowledged or discarded" : "Acknowledged")
                         + ", unless the group started or was reset after it, or had another filter then.");
     }
 
-    private ShareMessage.Builder withLetter(
-            ShareMessage.Builder message, Letter letter, ShareReply.RedriveProgress redrive) {
-        message.setDeadLetter(position(deadLetterTopic, 0, letter.offset())).setFailureReason(letter.reason());
+    private ShareMessage.Builder withLetter(ShareMessage.Builder message, Letter letter, StoredCursor redrive) {
+        message.setFailureReason(letter.reason());
+        message.getDeadLetterBuilder().setTopic(deadLetterTopic).setOffset(letter.offset());
         String written =
                 "Dead-lettered to " + deadLetterTopic + " at offset " + letter.offset() + " (" + letter.reason() + ")";
-        if (letter.topicId() == redrive.deadLetterTopicId()
-                && redrive.redrivenOffsets().contains(letter.offset())) {
+        if (letter.topicId() == redrive.getDeadLetterTopicId()
+                && redrive.getRedrivenOffsetsList().contains(letter.offset())) {
             return message.setState(State.DONE).setSummary(written + ", and then redriven and acknowledged.");
-        } else if (letter.topicId() != redrive.deadLetterTopicId() || letter.offset() >= redrive.resolvedOffset()) {
+        } else if (letter.topicId() != redrive.getDeadLetterTopicId()
+                || letter.offset() >= redrive.getResolvedOffset()) {
             return message.setState(State.DEAD_LETTERED).setSummary(written + ".");
-        } else if (letter.offset() >= redrive.position() && letter.offset() < redrive.endOffset()) {
+        } else if (letter.offset() >= redrive.getPosition() && letter.offset() < redrive.getEndOffset()) {
             return message.setState(State.DEAD_LETTERED).setSummary(written + ". Its redrive is in progress.");
         }
         return message.setState(State.DONE)
                 .setSummary(written + ", and then either purged, or redriven and acknowledged.");
     }
 
-    /** Describes a message without its failure reason, which needs the right to read the dead-letter topic. */
-    static ShareMessage.Builder unfinished(String group, String topic, ShareReply.UnfinishedMessage source) {
-        MessageLocation at = source.location();
-        ShareMessage.Builder message = newMessage(group, topic, at.partition().partition(), at.offset())
-                .setDeliveryCount(source.deliveryCount())
-                .setMemberId(source.memberId())
-                .setClientId(source.clientId())
-                .setDeadlineMillis(source.deadlineMillis());
-        source.blockedBy()
-                .ifPresent(oldest ->
-                        message.setBlockedBy(position(topic, oldest.partition().partition(), oldest.offset())));
-        String consumer = ClientText.escape(source.clientId().isEmpty() ? source.memberId() : source.clientId());
-        Instant deadline = Instant.ofEpochMilli(source.deadlineMillis()).truncatedTo(ChronoUnit.SECONDS);
-        int count = source.deliveryCount();
-        return switch (source.stage()) {
-            case AVAILABLE -> message.setState(State.AVAILABLE).setSummary("Waiting for a consumer.");
+    /** Completes a coordinator's message. Omits the failure reason, which needs READ on the dead-letter topic. */
+    static ShareMessage.Builder unfinished(String topic, ShareMessage source) {
+        ShareMessage.Builder message = source.toBuilder().setTopic(topic).clearFailureReason();
+        if (message.hasBlockedBy()) {
+            message.getBlockedByBuilder().setTopic(topic);
+        }
+        return message.setSummary(summaryOf(topic, source));
+    }
+
+    private static String summaryOf(String topic, ShareMessage message) {
+        String consumer =
+                ClientText.escape(message.getClientId().isEmpty() ? message.getMemberId() : message.getClientId());
+        Instant deadline = Instant.ofEpochMilli(message.getDeadlineMillis()).truncatedTo(ChronoUnit.SECONDS);
+        int count = message.getDeliveryCount();
+        return switch (message.getState()) {
+            case AVAILABLE -> "Waiting for a consumer.";
             case BLOCKED ->
-                message.setState(State.BLOCKED)
-                        .setSummary("Waiting behind offset "
-                                + message.getBlockedBy().getOffset() + " of partition "
-                                + message.getBlockedBy().getPartition() + ", which has the same key.");
-            case LEASED ->
-                message.setState(State.LEASED)
-                        .setSummary("Leased to " + consumer + " until " + deadline + " (delivery " + count + ").");
-            case RETRYING ->
-                message.setState(State.RETRYING)
-                        .setSummary("Waiting for a retry. Delivery " + (count + 1) + " is due at " + deadline + ".");
-            case DEAD_LETTERING ->
-                message.setState(State.DEAD_LETTERING)
-                        .setSummary("Failed, and is being written to " + DeadLetterHeaders.topicOf(topic) + ".");
+                "Waiting behind offset " + message.getBlockedBy().getOffset() + " of partition "
+                        + message.getBlockedBy().getPartition() + ", which has the same key.";
+            case LEASED -> "Leased to " + consumer + " until " + deadline + " (delivery " + count + ").";
+            case RETRYING -> "Waiting for a retry. Delivery " + (count + 1) + " is due at " + deadline + ".";
+            case DEAD_LETTERING -> "Failed, and is being written to " + DeadLetterHeaders.topicOf(topic) + ".";
+            default -> throw new IllegalStateException("unexpected state of a tracked message: " + message.getState());
         };
-    }
-
-    private static ShareMessage.Builder newMessage(String group, String topic, int partition, long offset) {
-        return ShareMessage.newBuilder()
-                .setGroup(group)
-                .setTopic(topic)
-                .setPartition(partition)
-                .setOffset(offset);
-    }
-
-    private static MessagePosition.Builder position(String topic, int partition, long offset) {
-        return MessagePosition.newBuilder()
-                .setTopic(topic)
-                .setPartition(partition)
-                .setOffset(offset);
     }
 }

@@ -1,13 +1,15 @@
 package io.millrace.api.trace;
 
 import static io.millrace.api.group.GroupRequestValidator.check;
+import static io.millrace.coordinator.share.state.ShareMessages.command;
 
 import io.millrace.api.inspection.InspectionApi;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.share.ShareBackend;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.share.state.ShareReply;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.routing.PartitionTarget;
@@ -68,20 +70,20 @@ public final class TraceApi {
         backend.requireGroup(caller, Operation.DESCRIBE, group);
         check(Integer.toUnsignedLong(request.getLimit()) <= MESSAGES_MAX, "limit", "must be at most " + MESSAGES_MAX);
         int limit = request.getLimit() == 0 ? MESSAGES_DEFAULT : request.getLimit();
+        var list = ShareCommand.ListMessages.newBuilder().setLimit(limit);
         return backend.coordinators()
-                .listMessages(group, limit, backend.deadline(caller))
-                .thenApplyAsync(listed -> toResponse(group, listed, caller), backend.executor());
+                .send(command(group).setListMessages(list), backend.deadline(caller))
+                .thenApplyAsync(reply -> toResponse(reply.getMessagesListed(), caller), backend.executor());
     }
 
-    private ListShareMessagesResponse toResponse(
-            String group, ShareReply.MessagesListed listed, RequestContext caller) {
-        var response = ListShareMessagesResponse.newBuilder().setTruncated(listed.truncated());
-        for (ShareReply.UnfinishedMessage message : listed.messages()) {
+    private ListShareMessagesResponse toResponse(ShareReply.MessagesListed listed, RequestContext caller) {
+        var response = ListShareMessagesResponse.newBuilder().setTruncated(listed.getTruncated());
+        for (ShareReply.UnfinishedMessage message : listed.getMessagesList()) {
             backend.topics()
-                    .topicWithId(message.location().partition().topicId())
+                    .topicWithId(message.getTopicId())
                     .map(TopicMetadata::name)
                     .filter(backend.access().visibleTopics(caller))
-                    .ifPresent(topic -> response.addMessages(ShareGroupTracer.unfinished(group, topic, message)));
+                    .ifPresent(topic -> response.addMessages(ShareGroupTracer.unfinished(topic, message.getMessage())));
         }
         return response.build();
     }

@@ -2,8 +2,8 @@ package io.millrace.coordinator.share;
 
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.ShareCommand;
 import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.share.state.ShareResult;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.TopicResolver;
 import io.millrace.coordinator.transfer.model.WriteId;
@@ -50,12 +50,12 @@ final class DeadLetterWriter {
     }
 
     /** Writes within the consumer's produce quota. Only the attempt that succeeds is charged. */
-    CompletionStage<ShareCommand> write(ShareEffect.WriteDeadLetters effect) {
+    CompletionStage<ShareResult> write(ShareEffect.WriteDeadLetters effect) {
         Principal consumer = effect.runAs().principal();
         return quota.acquire(consumer, effect.sizeBytes(), QUOTA_WAIT_MILLIS).thenCompose(admitted -> {
             if (!admitted) {
                 throw new ScopedFailure(
-                        ShareCommand.FailureScope.TARGET,
+                        ShareResult.FailureScope.TARGET,
                         "timed out waiting for the produce quota of " + consumer
                                 + "; raise it with `millrace quota set`");
             }
@@ -63,7 +63,7 @@ final class DeadLetterWriter {
         });
     }
 
-    private CompletionStage<ShareCommand> attemptOrRefund(ShareEffect.WriteDeadLetters effect) {
+    private CompletionStage<ShareResult> attemptOrRefund(ShareEffect.WriteDeadLetters effect) {
         Throttle throttle = quota.of(effect.runAs().principal());
         return CompletableFuture.completedFuture(effect)
                 .thenCompose(this::attempt)
@@ -74,7 +74,7 @@ final class DeadLetterWriter {
                 });
     }
 
-    private CompletionStage<ShareCommand> attempt(ShareEffect.WriteDeadLetters effect) {
+    private CompletionStage<ShareResult> attempt(ShareEffect.WriteDeadLetters effect) {
         List<MessageLocation> messages = effect.messages().stream()
                 .map(ShareEffect.FailedMessage::location)
                 .toList();
@@ -83,7 +83,7 @@ final class DeadLetterWriter {
                 ? CompletableFuture.completedFuture(Set.copyOf(messages))
                 : targets.partitionFor(source).thenCompose(target -> reader.read(messages, 2 * WriteId.BATCH_BYTES_MAX)
                         .thenCompose(records -> append(effect, source.name(), target, records)));
-        return lost.thenApply(locations -> new ShareCommand.DeadLettersWritten(effect.group(), effect.id(), locations));
+        return lost.thenApply(locations -> new ShareResult.DeadLettersWritten(effect.group(), effect.id(), locations));
     }
 
     /** Returns the messages whose records no longer exist. */
@@ -98,7 +98,7 @@ final class DeadLetterWriter {
             MessageLocation at = message.location();
             if (!records.containsKey(at)) {
                 throw new ScopedFailure(
-                        ShareCommand.FailureScope.SOURCE,
+                        ShareResult.FailureScope.SOURCE,
                         "cannot read partition " + at.partition().partition() + " of " + topic);
             }
             var headers = new DeadLetterHeaders(
@@ -113,9 +113,7 @@ final class DeadLetterWriter {
         return producer.write(effect.write(), target, letters).thenApply(result -> {
             if (result.status() != WriteResult.Status.WRITTEN) {
                 throw new ScopedFailure(
-                        result.rejected().isEmpty()
-                                ? ShareCommand.FailureScope.TARGET
-                                : ShareCommand.FailureScope.RECORD,
+                        result.rejected().isEmpty() ? ShareResult.FailureScope.TARGET : ShareResult.FailureScope.RECORD,
                         "cannot write to " + DeadLetterHeaders.topicOf(topic) + ": " + result.status() + " "
                                 + result.reason());
             }
@@ -123,18 +121,18 @@ final class DeadLetterWriter {
         });
     }
 
-    static ShareCommand failed(ShareEffect.WriteDeadLetters effect, Throwable cause) {
-        return new ShareCommand.DeadLettersFailed(
+    static ShareResult failed(ShareEffect.WriteDeadLetters effect, Throwable cause) {
+        return new ShareResult.DeadLettersFailed(
                 effect.group(),
                 effect.id(),
-                cause instanceof ScopedFailure known ? known.scope : ShareCommand.FailureScope.TARGET);
+                cause instanceof ScopedFailure known ? known.scope : ShareResult.FailureScope.TARGET);
     }
 
     private static final class ScopedFailure extends IllegalStateException {
         private static final long serialVersionUID = 1;
-        final ShareCommand.FailureScope scope;
+        final ShareResult.FailureScope scope;
 
-        ScopedFailure(ShareCommand.FailureScope scope, String message) {
+        ScopedFailure(ShareResult.FailureScope scope, String message) {
             super(message);
             this.scope = scope;
         }

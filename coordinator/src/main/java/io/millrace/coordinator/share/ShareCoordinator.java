@@ -1,16 +1,19 @@
 package io.millrace.coordinator.share;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
-import io.millrace.coordinator.share.state.ShareCommand;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
-import io.millrace.coordinator.share.state.ShareRecord;
-import io.millrace.coordinator.share.state.ShareReply;
+import io.millrace.coordinator.share.state.ShareMessages;
+import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.coordinator.share.state.ShareStateMachine;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
@@ -30,8 +33,10 @@ import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 
 /** The definition of the share coordinator for the coordinator runtime. Thread-safe. */
-public final class ShareCoordinator implements CoordinatorType<ShareCommand, ShareRecord, ShareReply> {
-    private static final ShareRecordCodec RECORDS = new ShareRecordCodec();
+public final class ShareCoordinator
+        implements CoordinatorType<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> {
+    private static final RecordCodec<KeyedRecord<StoredShareRecord>> RECORDS =
+            RecordCodec.of(StoredShareRecord.newBuilder().setDamaged(true).build(), ShareCoordinator::validate);
 
     private final ShareLimits limits;
     private final int brokerId;
@@ -79,7 +84,7 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
     }
 
     @Override
-    public RecordCodec<ShareRecord> records() {
+    public RecordCodec<KeyedRecord<StoredShareRecord>> records() {
         return RECORDS;
     }
 
@@ -90,15 +95,15 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
 
     @Override
     public ShareReply rejected(ApiError error) {
-        return new ShareReply.Rejected(error);
+        return ShareMessages.rejected(error);
     }
 
     @Override
-    public Loader<ShareCommand, ShareRecord, ShareReply> newLoader() {
+    public Loader<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> newLoader() {
         ShareStateMachine machine = new ShareStateMachine(limits, brokerId);
         return new Loader<>() {
             @Override
-            public void replay(ShareRecord record) {
+            public void replay(KeyedRecord<StoredShareRecord> record) {
                 machine.replay(record);
             }
 
@@ -112,26 +117,34 @@ public final class ShareCoordinator implements CoordinatorType<ShareCommand, Sha
     }
 
     @Override
-    public void onUnloaded(CoordinatorStateMachine<ShareCommand, ShareRecord, ShareReply> machine) {
+    public void onUnloaded(CoordinatorStateMachine<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> machine) {
         loaded.remove((ShareStateMachine) machine);
     }
 
     @Override
-    public CompletionStage<Optional<ShareCommand>> perform(Effect effect) {
+    public CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
         if (effect instanceof ShareEffect.Scan scan) {
             return scanner.thenCompose(it -> it.scan(scan)).thenApply(Optional::of);
         } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
             return deadLetters.thenCompose(it -> it.write(write)).thenApply(Optional::of);
+        } else if (effect instanceof ShareEffect.Count count) {
+            counter.accept(count.outcome(), count.messages());
+            return CompletableFuture.completedFuture(Optional.empty());
         }
-        ShareEffect.Count count = (ShareEffect.Count) effect;
-        counter.accept(count.outcome(), count.messages());
-        return CompletableFuture.completedFuture(Optional.empty());
+        throw new IllegalStateException("unexpected effect: " + effect);
     }
 
     @Override
-    public Optional<ShareCommand> failureCommand(Effect effect, Throwable cause) {
+    public Optional<Effect.Result> failureCommand(Effect effect, Throwable cause) {
         return effect instanceof ShareEffect.WriteDeadLetters write
                 ? Optional.of(DeadLetterWriter.failed(write, cause))
                 : Optional.empty();
+    }
+
+    /** Invalid settings fail here, where they damage only their group. In the replay, they would stop all groups. */
+    private static void validate(StoredShareRecord record) {
+        if (record.hasGroup()) {
+            ShareSettings.of(record.getGroup().getOverridesMap());
+        }
     }
 }

@@ -1,29 +1,31 @@
 package io.millrace.coordinator.share;
 
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.LeaseAction;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.coordinator.runtime.CoordinatorJson;
-import io.millrace.coordinator.share.state.PortableShareState;
-import io.millrace.coordinator.share.state.ShareCommand;
-import io.millrace.coordinator.share.state.ShareCommand.LeaseAction;
-import io.millrace.coordinator.share.state.ShareReply;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionGateway;
-import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -32,8 +34,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The client of the share coordinators. {@link ShareCommand} describes the operations. They fail with an
- * {@code ApiException}. Deadlines are times on the gateway's clock. Thread-safe.
+ * The client of the share coordinators. {@code share_commands.proto} describes the operations. A rejected one fails
+ * with an {@code ApiException}. Deadlines are times on the gateway's clock. Thread-safe.
  */
 public final class ShareCoordinatorClient {
     static final CoordinatorJson<ShareCommand, ShareReply> MESSAGES =
@@ -59,174 +61,128 @@ public final class ShareCoordinatorClient {
         return new ShareCoordinatorClient(coordinators.as(caller), gateway);
     }
 
-    /** Joins, or stays for the session timeout. Waits briefly for the start offsets of new topics. */
-    public CompletionStage<ShareReply.Joined> heartbeat(
-            String group,
-            String memberId,
-            String clientId,
-            List<TopicMetadata> topics,
-            RunAs runAs,
-            Optional<String> kafkaHost,
-            long deadlineMillis) {
-        var subscribed = topics.stream()
-                .map(topic -> new ShareCommand.SubscribedTopic(topic.name(), topic.id(), topic.partitionCount()))
-                .toList();
-        return create(
-                        new ShareCommand.Heartbeat(group, memberId, clientId, subscribed, nonce(), runAs, kafkaHost),
-                        deadlineMillis)
-                .thenApply(ShareReply.Joined.class::cast);
+    /** Sends a command to a group that must exist. */
+    public CompletionStage<ShareReply> send(ShareCommand.Builder command, long deadlineMillis) {
+        return send(command.build(), 0, deadlineMillis);
     }
 
-    public CompletionStage<?> leave(ShareCommand.Leave command, long deadlineMillis) {
-        return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
-    }
-
-    public CompletionStage<?> endSession(ShareCommand.EndSession command, long deadlineMillis) {
-        return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
+    /** Sends a command that creates its group if necessary. The first group also creates the internal topic. */
+    public CompletionStage<ShareReply> sendOrCreate(ShareCommand.Builder command, long deadlineMillis) {
+        ShareCommand creating = command.setNonce(UUID.randomUUID().toString()).build();
+        // Only a heartbeat is deferred, and the coordinator limits its wait.
+        long waitMillis = creating.hasHeartbeat() ? Long.MAX_VALUE : 0;
+        return coordinators
+                .ensureTopic(Math.max(1, deadlineMillis - gateway.nowMillis()))
+                .thenCompose(topic -> send(topic, creating, waitMillis, deadlineMillis));
     }
 
     /** Leases at most 2,000 messages. After an empty reply, call it again. Waits for at most 2 s. */
     public CompletionStage<ShareReply.Acquired> acquire(
-            ShareCommand.Acquire command, long waitMillis, long deadlineMillis) {
-        return send(command, CommandKind.IDEMPOTENT_WRITE, waitMillis, deadlineMillis)
-                .thenApply(ShareReply.Acquired.class::cast);
+            String group, ShareCommand.Acquire.Builder request, long waitMillis, long deadlineMillis) {
+        return send(command(group).setAcquire(request).build(), waitMillis, deadlineMillis)
+                .thenApply(ShareReply::getAcquired);
     }
 
     /** Returns, for each action, the offsets that the member does not hold. After a failure, some may be applied. */
-    public CompletionStage<List<List<Long>>> settle(
+    public CompletionStage<List<ShareReply.NotLeased>> settle(
             String group, String memberId, List<LeaseAction> actions, boolean kafka, long deadlineMillis) {
-        CompletionStage<List<List<Long>>> result = CompletableFuture.completedFuture(new ArrayList<>());
+        CompletionStage<List<ShareReply.NotLeased>> result = CompletableFuture.completedFuture(new ArrayList<>());
         for (int i = 0; i < actions.size(); i += ACTIONS_PER_COMMAND) {
-            var command = new ShareCommand.Settle(
-                    group, memberId, actions.subList(i, Math.min(actions.size(), i + ACTIONS_PER_COMMAND)), kafka);
-            result = result.thenCompose(notLeased -> send(command, CommandKind.WRITE, 0, deadlineMillis)
-                    .thenApply(reply -> {
-                        notLeased.addAll(((ShareReply.Settled) reply).notLeased());
+            ShareCommand.Builder command = command(group).setKafka(kafka);
+            command.getSettleBuilder()
+                    .setMemberId(memberId)
+                    .addAllActions(actions.subList(i, Math.min(actions.size(), i + ACTIONS_PER_COMMAND)));
+            // One command at a time, so that a later action on a message cannot overtake an earlier one.
+            result = result.thenCompose(
+                    notLeased -> send(command, deadlineMillis).thenApply(reply -> {
+                        notLeased.addAll(reply.getSettled().getNotLeasedList());
                         return notLeased;
                     }));
         }
         return result;
     }
 
-    /** Validates and changes settings. It compiles the filter, so do not call it on an actor or I/O thread. */
+    /**
+     * Validates and changes settings. It compiles the filter, so do not call it on an actor or I/O thread.
+     *
+     * @param command names the group and the rules that apply
+     */
     public CompletionStage<ShareReply.Described> alter(
-            String group, Map<String, String> changes, List<String> reset, boolean kafka, long deadlineMillis) {
+            ShareCommand.Builder command, Map<String, String> changes, List<String> reset, long deadlineMillis) {
         validate(changes, reset);
-        return create(
-                        new ShareCommand.Alter(
-                                group, changes, reset.stream().distinct().toList(), nonce(), kafka),
-                        deadlineMillis)
-                .thenApply(ShareReply.Described.class::cast);
+        command.getAlterBuilder().putAllChanges(changes).addAllReset(new TreeSet<>(reset));
+        return sendOrCreate(command, deadlineMillis).thenApply(ShareReply::getDescribed);
     }
 
     public CompletionStage<ShareReply.Described> describe(String group, long deadlineMillis) {
-        return send(new ShareCommand.Describe(group), CommandKind.READ, 0, deadlineMillis)
-                .thenApply(ShareReply.Described.class::cast);
+        return send(command(group).setDescribe(ShareCommand.Describe.getDefaultInstance()), deadlineMillis)
+                .thenApply(ShareReply::getDescribed);
     }
 
-    public CompletionStage<?> delete(String group, boolean keepsKafkaConfigs, long deadlineMillis) {
-        return send(new ShareCommand.Delete(group, keepsKafkaConfigs), CommandKind.WRITE, 0, deadlineMillis);
-    }
-
-    public CompletionStage<?> resolveDeadLetters(ShareCommand.ResolveDeadLetters command, long deadlineMillis) {
-        return send(command, CommandKind.IDEMPOTENT_WRITE, 0, deadlineMillis);
-    }
-
-    public CompletionStage<?> redriveOne(ShareCommand.RedriveOne command, long deadlineMillis) {
-        return send(command, CommandKind.WRITE, 0, deadlineMillis);
-    }
-
-    /** Creates the group if necessary. It is not repeated, because consumers may have made progress in between. */
-    public CompletionStage<?> setStartOffsets(
-            String group, List<ShareCommand.StartOffsets> starts, boolean kafka, long deadlineMillis) {
-        var command = new ShareCommand.Reset(group, starts, List.of(), Optional.of(nonce()), kafka);
-        return coordinators
-                .ensureTopic(Math.max(1, deadlineMillis - gateway.nowMillis()))
-                .thenCompose(topic -> send(topic, command, CommandKind.WRITE, 0, deadlineMillis));
-    }
-
-    /** Returns those of the topics in which the group had start offsets. */
-    public CompletionStage<Set<Long>> deleteStartOffsets(String group, List<Long> topicIds, long deadlineMillis) {
-        var command = new ShareCommand.Reset(group, List.of(), topicIds, Optional.empty(), /* kafka= */ true);
-        return send(command, CommandKind.WRITE, 0, deadlineMillis)
-                .thenApply(reply -> ((ShareReply.WasReset) reply).removedTopicIds());
-    }
-
-    /** Returns the groups of the selected coordinators, ordered by name. */
-    public CompletionStage<List<ShareReply.GroupSummary>> list(Predicate<PartitionKey> selected, long deadlineMillis) {
-        CompletionStage<Stream<ShareReply.GroupSummary>> all = CompletableFuture.completedFuture(Stream.empty());
+    /** Returns the groups of the selected coordinators, ordered by name. Fails if one of them is unavailable. */
+    public CompletionStage<List<ShareGroupSummary>> list(
+            Predicate<PartitionKey> selected, boolean kafka, long deadlineMillis) {
+        ShareCommand command = ShareCommand.newBuilder()
+                .setKafka(kafka)
+                .setListGroups(ShareCommand.ListGroups.getDefaultInstance())
+                .build();
+        CompletionStage<Stream<ShareGroupSummary>> all = CompletableFuture.completedFuture(Stream.empty());
         TopicMetadata topic = coordinators.topic().orElse(null);
         for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
-            if (!selected.test(new PartitionKey(topic.id(), i))) {
-                continue;
+            if (selected.test(new PartitionKey(topic.id(), i))) {
+                all = all.thenCombine(
+                        coordinators.send(topic, i, command, CommandKind.READ, 0, deadlineMillis),
+                        (groups, reply) -> Stream.concat(groups, accepted(reply).getListed().getGroupsList().stream()));
             }
-            all = all.thenCombine(
-                    coordinators.send(topic, i, new ShareCommand.ListGroups(""), CommandKind.READ, 0, deadlineMillis),
-                    (groups, reply) -> Stream.concat(groups, ((ShareReply.Listed) accepted(reply)).groups().stream()));
         }
-        return all.thenApply(groups -> groups.sorted(Comparator.comparing(ShareReply.GroupSummary::group))
-                .toList());
-    }
-
-    public CompletionStage<ShareReply.MessagesListed> listMessages(String group, int limit, long deadlineMillis) {
-        return send(new ShareCommand.ListMessages(group, limit), CommandKind.READ, 0, deadlineMillis)
-                .thenApply(ShareReply.MessagesListed.class::cast);
+        return all.thenApply(groups ->
+                groups.sorted(Comparator.comparing(ShareGroupSummary::getGroup)).toList());
     }
 
     /** Returns the state of a message in the groups of each coordinator, or empty for one that is unavailable. */
     public CompletionStage<List<Optional<List<ShareReply.GroupTrace>>>> trace(
             PartitionKey partition, long offset, long deadlineMillis) {
+        ShareCommand.Builder command = ShareCommand.newBuilder();
+        command.getTraceMessageBuilder()
+                .setPartition(CommonMessages.encode(partition))
+                .setOffset(offset);
         return coordinators.queryAll(
-                new ShareCommand.TraceMessage("", partition, offset),
-                reply -> ((ShareReply.Traced) accepted(reply)).groups(),
-                deadlineMillis);
+                command.build(), reply -> accepted(reply).getTraced().getGroupsList(), deadlineMillis);
     }
 
-    private CompletionStage<ShareReply> create(ShareCommand command, long deadlineMillis) {
-        return coordinators
-                .ensureTopic(Math.max(1, deadlineMillis - gateway.nowMillis()))
-                .thenCompose(
-                        topic -> send(topic, command, CommandKind.IDEMPOTENT_WRITE, Long.MAX_VALUE, deadlineMillis));
-    }
-
-    private CompletionStage<ShareReply> send(
-            ShareCommand command, CommandKind kind, long waitMillis, long deadlineMillis) {
+    private CompletionStage<ShareReply> send(ShareCommand command, long waitMillis, long deadlineMillis) {
         return coordinators
                 .topic()
-                .map(topic -> send(topic, command, kind, waitMillis, deadlineMillis))
-                .orElseGet(
-                        () -> CompletableFuture.failedFuture(new ApiError.UnknownGroup(command.group()).asException()));
+                .map(topic -> send(topic, command, waitMillis, deadlineMillis))
+                .orElseGet(() ->
+                        CompletableFuture.failedFuture(new ApiError.UnknownGroup(command.getGroup()).asException()));
     }
 
     private CompletionStage<ShareReply> send(
-            TopicMetadata topic, ShareCommand command, CommandKind kind, long waitMillis, long deadlineMillis) {
-        int partition = CoordinatorClient.partitionOf(command.group(), topic);
+            TopicMetadata topic, ShareCommand command, long waitMillis, long deadlineMillis) {
+        int partition = CoordinatorClient.partitionOf(command.getGroup(), topic);
         return coordinators
-                .send(topic, partition, command, kind, waitMillis, deadlineMillis)
+                .send(topic, partition, command, kindOf(command), waitMillis, deadlineMillis)
                 .thenApply(ShareCoordinatorClient::accepted);
     }
 
+    private static CommandKind kindOf(ShareCommand command) {
+        return switch (command.getTypeCase()) {
+            case DESCRIBE, LIST_GROUPS, LIST_MESSAGES, TRACE_MESSAGE, EXPORT_STATE -> CommandKind.READ;
+            // A repeated ACQUIRE leases other messages, and the leases of the lost reply expire.
+            case HEARTBEAT, LEAVE, END_SESSION, ACQUIRE, ALTER, RESOLVE_DEAD_LETTERS, IMPORT_STATE ->
+                CommandKind.IDEMPOTENT_WRITE;
+            // A repetition could settle a later delivery, undo the progress since a reset, or fail after a success.
+            case SETTLE, RESET, DELETE, REDRIVE_ONE -> CommandKind.WRITE;
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the command has no type");
+        };
+    }
+
     private static ShareReply accepted(ShareReply reply) {
-        if (reply instanceof ShareReply.Rejected rejected) {
-            throw rejected.error().asException();
+        if (reply.hasRejected()) {
+            throw CommonMessages.decode(reply.getRejected()).asException();
         }
         return reply;
-    }
-
-    private static String nonce() {
-        return UUID.randomUUID().toString();
-    }
-
-    public CompletionStage<ShareReply.Exported> exportState(String group, long afterSequence, long deadlineMillis) {
-        return send(new ShareCommand.Export(group, afterSequence), CommandKind.READ, 0, deadlineMillis)
-                .thenApply(ShareReply.Exported.class::cast);
-    }
-
-    public CompletionStage<ShareReply.Imported> importState(
-            String group, PortableShareState state, long deadlineMillis) {
-        validate(state.settings(), List.of());
-        return create(new ShareCommand.Import(group, state, nonce()), deadlineMillis)
-                .thenApply(ShareReply.Imported.class::cast);
     }
 
     /** Throws if a change of settings is invalid. It compiles the filter. */

@@ -3,9 +3,10 @@ package io.millrace.coordinator.share;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.ShareCommand;
 import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.share.state.ShareResult;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.coordinator.transfer.PartitionReader;
@@ -50,7 +51,7 @@ public final class ShareScanner {
         this.onFilterFailures = onFilterFailures;
     }
 
-    CompletionStage<ShareCommand> scan(ShareEffect.Scan scan) {
+    CompletionStage<ShareResult> scan(ShareEffect.Scan scan) {
         long topicId = scan.redrivenTopicId() == 0 ? scan.partition().topicId() : scan.redrivenTopicId();
         TopicMetadata topic = topics.find(topicId).orElse(null);
         if (topic == null) {
@@ -65,7 +66,7 @@ public final class ShareScanner {
         return awaitQuota(scan)
                 .thenCompose(admitted -> admitted && mayRead(scan, topic)
                         ? read(scan, topic)
-                        : CompletableFuture.completedFuture(new ShareCommand.Postponed(scan.group(), scan.id())));
+                        : CompletableFuture.completedFuture(new ShareResult.Postponed(scan.group(), scan.id())));
     }
 
     private static long startOffset(ShareEffect.Scan scan, PartitionReply.Offsets log) {
@@ -75,7 +76,7 @@ public final class ShareScanner {
                 : log.atTimestamp().map(found -> found.offset()).orElse(end);
     }
 
-    private CompletionStage<ShareCommand> read(ShareEffect.Scan scan, TopicMetadata topic) {
+    private CompletionStage<ShareResult> read(ShareEffect.Scan scan, TopicMetadata topic) {
         return reader.withIsolation(scan.readCommitted())
                 .read(
                         scan.partition(),
@@ -88,7 +89,7 @@ public final class ShareScanner {
                     // Kafka's API can set a start offset that the log has not reached yet.
                     if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof ApiError.OffsetOutOfRange) {
-                        return new ShareCommand.Postponed(scan.group(), scan.id());
+                        return new ShareResult.Postponed(scan.group(), scan.id());
                     }
                     throw new CompletionException(ApiException.unwrap(thrown));
                 });
@@ -106,13 +107,13 @@ public final class ShareScanner {
                 || access.denial(scan.runAs(), Operation.READ, topic.name()).isEmpty();
     }
 
-    private static ShareCommand nothingBefore(ShareEffect.Scan scan, long offset) {
-        return new ShareCommand.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
+    private static ShareResult nothingBefore(ShareEffect.Scan scan, long offset) {
+        return new ShareResult.Scanned(scan.group(), scan.id(), List.of(), offset, 0);
     }
 
-    private ShareCommand select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read) {
+    private ShareResult select(ShareEffect.Scan scan, TopicMetadata topic, ReadResult read) {
         FilterScan filter = RecordFilter.compile(scan.filter()).scan();
-        List<ShareCommand.ScannedMessage> messages = new ArrayList<>();
+        List<StoredShareMessage> messages = new ArrayList<>();
         long next = read.nextOffset();
         long selectedBytes = 0;
         for (StoredRecord record : read.records()) {
@@ -122,15 +123,15 @@ public final class ShareScanner {
             } else if (filter.test(record) == RecordFilter.Result.MATCH) {
                 Optional<MessageLocation> location = locate(scan, topic, record);
                 if (location.isPresent()) {
-                    ShareCommand.ScannedMessage message = describe(location.get(), topic, record);
-                    selectedBytes += message.sizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
+                    StoredShareMessage message = describe(location.get(), topic, record);
+                    selectedBytes += message.getSizeBytes() - RecordBatch.HEADER_SIZE - headerOverheadBytes(record);
                     messages.add(message);
                 }
             }
         }
         onFilterFailures.accept(filter.failures());
         access.quotas().fetch().charge(scan.runAs().principal(), read.sizeBytesBelow(next) - selectedBytes);
-        return new ShareCommand.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
+        return new ShareResult.Scanned(scan.group(), scan.id(), messages, next, read.logStartOffset());
     }
 
     private static Optional<MessageLocation> locate(ShareEffect.Scan scan, TopicMetadata topic, StoredRecord record) {
@@ -154,10 +155,13 @@ public final class ShareScanner {
     }
 
     /** Returns what a group tracks about a record. */
-    public static ShareCommand.ScannedMessage describe(
-            MessageLocation location, TopicMetadata topic, StoredRecord record) {
+    public static StoredShareMessage describe(MessageLocation location, TopicMetadata topic, StoredRecord record) {
         int size = InternalProducer.sizeOf(record) + headerOverheadBytes(record);
-        return new ShareCommand.ScannedMessage(location, hash(topic, record.key()), record.timestampMillis(), size);
+        return location.toStored()
+                .setKeyHash(hash(topic, record.key()))
+                .setTimestampMillis(record.timestampMillis())
+                .setSizeBytes(size)
+                .build();
     }
 
     private static int headerOverheadBytes(StoredRecord record) {

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.coordinator.share.state.ShareCommand;
 import io.millrace.coordinator.share.state.ShareEffect;
+import io.millrace.coordinator.share.state.ShareResult;
 import io.millrace.coordinator.transfer.BackgroundAccess;
 import io.millrace.coordinator.transfer.TopicResolver;
 import io.millrace.coordinator.transfer.model.WriteId;
@@ -48,7 +48,7 @@ class ShareEffectLimitsTest {
         var write = new ShareEffect.WriteDeadLetters("g", 1, 1, new WriteId("w", 1), List.of(), EVE, 100);
 
         assertThat(betweenThrottledRequests(quota, () -> writer.write(write)))
-                .isCompletedWithValueMatching(ShareCommand.DeadLettersWritten.class::isInstance);
+                .isCompletedWithValueMatching(ShareResult.DeadLettersWritten.class::isInstance);
     }
 
     @Test
@@ -74,8 +74,8 @@ class ShareEffectLimitsTest {
         assertThatThrownBy(result::join).hasMessageContaining(source + ".dlq");
     }
 
-    private CompletableFuture<ShareCommand> betweenThrottledRequests(
-            RateQuota quota, Supplier<CompletionStage<ShareCommand>> effect) {
+    private CompletableFuture<ShareResult> betweenThrottledRequests(
+            RateQuota quota, Supplier<CompletionStage<ShareResult>> effect) {
         time.setRate(EVE.principal(), 1_000);
         quota.charge(EVE.principal(), 2_000);
         quota.acquire(EVE.principal(), 15_000, 60_000);

@@ -1,20 +1,24 @@
 package io.millrace.coordinator.share;
 
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareGroup;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.share.state.Lease;
 import io.millrace.coordinator.share.state.MessageLocation;
-import io.millrace.coordinator.share.state.ShareCommand;
-import io.millrace.coordinator.share.state.ShareCommand.Action;
+import io.millrace.coordinator.share.state.ShareCommands;
 import io.millrace.coordinator.share.state.ShareEffect;
 import io.millrace.coordinator.share.state.ShareLimits;
-import io.millrace.coordinator.share.state.ShareRecord;
-import io.millrace.coordinator.share.state.ShareReply;
+import io.millrace.coordinator.share.state.ShareResult;
 import io.millrace.coordinator.simulation.RuntimeBug;
 import io.millrace.coordinator.simulation.SimulatedCoordinator;
 import io.millrace.coordinator.simulation.SimulatedNetwork;
+import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,7 +26,6 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 
@@ -84,7 +87,7 @@ final class ShareSimulation {
     }
 
     final SimulatedNetwork network;
-    final SimulatedCoordinator<ShareCommand, ShareRecord, ShareReply> coordinator;
+    final SimulatedCoordinator<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> coordinator;
     int acknowledged;
     int deadLetters;
     int resets;
@@ -143,15 +146,17 @@ final class ShareSimulation {
             network.faultEvery(150, this::reset);
         }
         coordinator.start(
-                initial.stream().map(it -> new ShareRecord(GROUP, it.build())).toList(), 800);
+                initial.stream().map(it -> new KeyedRecord<>(GROUP, it.build())).toList(), 800);
         network.faultEvery(40, this::produce);
         for (String member : List.of("a", "b", "c")) {
-            var topics = List.of(new ShareCommand.SubscribedTopic("t", TOPIC, starts.length));
+            var topics = List.of(ShareCommands.subscribedTopic("t", TOPIC, starts.length));
             if (!withResets) {
                 network.every(
                         500,
                         () -> coordinator.handle(
-                                new ShareCommand.Heartbeat(GROUP, member, "", topics, ""), reply -> {}));
+                                ShareCommands.heartbeat(GROUP, member, topics, RunAs.NONE)
+                                        .build(),
+                                reply -> {}));
             }
             acquire(member);
         }
@@ -163,9 +168,11 @@ final class ShareSimulation {
                         message.processed || message.deadLettered || (message.skipped && !message.failed),
                         message,
                         "was lost")));
-        var described = (ShareReply.Described) coordinator.inspect(new ShareCommand.Describe(GROUP));
-        if (described.partitions().stream().anyMatch(partition -> partition.tracked() > 0)) {
-            throw new Violation("the group is stuck: " + described.partitions());
+        ShareReply described = coordinator.inspect(ShareCommands.describe(GROUP).build());
+        if (!described.hasDescribed()
+                || described.getDescribed().getPartitionsList().stream()
+                        .anyMatch(partition -> partition.getSummary().getBacklog() > 0)) {
+            throw new Violation("the group is stuck: " + described);
         }
     }
 
@@ -180,11 +187,10 @@ final class ShareSimulation {
 
     private void reset() {
         long offset = (long) RANGE * network.random.nextInt(Integer.MAX_VALUE);
-        var start = new ShareCommand.StartOffsets(
-                new ShareCommand.SubscribedTopic("t", TOPIC, starts.length),
+        var start = ShareCommands.startOffsets(
+                ShareCommands.subscribedTopic("t", TOPIC, starts.length),
                 Map.of(network.random.nextInt(starts.length), offset));
-        coordinator.handle(
-                new ShareCommand.Reset(GROUP, List.of(start), List.of(), Optional.empty(), false), reply -> {});
+        coordinator.handle(ShareCommands.reset(GROUP, List.of(start), List.of()).build(), reply -> {});
     }
 
     private void onReset(StoredCursor cursor) {
@@ -200,22 +206,24 @@ final class ShareSimulation {
         long sentMillis = network.nowMillis();
         long session = network.random.nextLong();
         boolean disconnects = network.fault(0.05);
-        var command = new ShareCommand.Acquire(GROUP, member, Set.of(TOPIC), Set.of(), 3, 1_000, session);
+        var command = ShareCommands.acquire(GROUP, member, TOPIC, 3, session).build();
         network.<ShareReply>call(
                 SimulatedNetwork.Delivery.REPEATED, respond -> coordinator.handle(command, respond), reply -> {
                     if (disconnects) { // This must not release the leases of the member's later sessions.
                         network.within(
                                 100,
                                 () -> coordinator.handle(
-                                        new ShareCommand.EndSession(GROUP, member, session, true), done -> {}));
-                    } else if (reply.orElse(null) instanceof ShareReply.Acquired acquired) {
-                        acquired.leases().forEach(lease -> onDelivery(member, lease, sentMillis));
+                                        ShareCommands.endSession(GROUP, member, session, true)
+                                                .build(),
+                                        done -> {}));
+                    } else if (reply.isPresent()) {
+                        Lease.listOf(reply.get().getAcquired()).forEach(lease -> onDelivery(member, lease, sentMillis));
                     }
                     network.within(30, () -> acquire(member));
                 });
     }
 
-    private void onDelivery(String member, ShareReply.Lease lease, long requestedMillis) {
+    private void onDelivery(String member, Lease lease, long requestedMillis) {
         History message = historyOf(lease.location());
         int count = lease.deliveryCount();
         check(requestedMillis <= message.closedAtMillis, message, "was delivered after it was finished or overtaken");
@@ -243,14 +251,14 @@ final class ShareSimulation {
         Action action = succeeds ? Action.ACKNOWLEDGE : network.chance(0.2) ? Action.REJECT : Action.RELEASE;
         message.processed |= succeeds;
         message.heldUntilMillis = count == message.latestCount ? 0 : message.heldUntilMillis;
-        var command = new ShareCommand.Settle(
-                GROUP,
-                member,
-                List.of(new ShareCommand.LeaseAction(
-                        message.location.partition(), List.of(message.location.offset()), action, count, -1, "")),
-                !succeeds && member.equals("a"));
+        var settlement = ShareCommands.leaseAction(
+                        message.location.partition(), List.of(message.location.offset()), action)
+                .setDeliveryCount(count);
+        var command = ShareCommands.settle(GROUP, member, settlement)
+                .setKafka(!succeeds && member.equals("a"))
+                .build();
         network.<ShareReply>callUntilDone(respond -> coordinator.handle(command, respond), reply -> {
-            if (succeeds && ((ShareReply.Settled) reply).notLeased().get(0).isEmpty()) {
+            if (succeeds && reply.getSettled().getNotLeased(0).getOffsetsCount() == 0) {
                 check(!message.deadLettered, message, "was acknowledged as a dead letter");
                 check(count == message.latestCount, message, "was acknowledged with an expired lease");
                 message.acknowledged = true;
@@ -260,36 +268,36 @@ final class ShareSimulation {
         });
     }
 
-    private void perform(Effect effect, Consumer<ShareCommand> done) {
+    private void perform(Effect effect, Consumer<? super ShareResult> done) {
         if (effect instanceof ShareEffect.Scan scan) {
             long startMillis = network.nowMillis();
-            network.<ShareCommand>callUntilDone(
+            network.<ShareResult>callUntilDone(
                     respond -> {
-                        ShareCommand.Scanned result = read(scan);
+                        ShareResult.Scanned result = read(scan);
                         if (result.nextOffset() > scan.offset()
                                 || network.nowMillis() > startMillis + scan.waitMillis()) {
                             respond.accept(result);
                         }
                     },
-                    done);
+                    done::accept);
         } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
             write.messages().forEach(it -> historyOf(it.location()).failed = true);
-            network.<ShareCommand>callUntilDone(respond -> respond.accept(attempt(write)), done);
+            network.<ShareResult>callUntilDone(respond -> respond.accept(attempt(write)), done::accept);
         }
     }
 
-    private ShareCommand.Scanned read(ShareEffect.Scan scan) {
+    private ShareResult.Scanned read(ShareEffect.Scan scan) {
         long from = Math.max(0, scan.offset());
         var found = logOf(scan.partition(), from).stream()
                 .skip(from % RANGE)
                 .limit(scan.offset() < 0 ? 0 : scan.recordsMax())
-                .map(it -> new ShareCommand.ScannedMessage(it.location, bug == Bug.IGNORES_KEYS ? 0 : it.key, 0, 10))
+                .map(it -> ShareCommands.scannedMessage(it.location, bug == Bug.IGNORES_KEYS ? 0 : it.key, 0, 10))
                 .toList();
-        return new ShareCommand.Scanned(GROUP, scan.id(), found, from + found.size(), 0);
+        return new ShareResult.Scanned(GROUP, scan.id(), found, from + found.size(), 0);
     }
 
     /** A write with an unwritable message always fails, whether or not it has appended the others. */
-    private ShareCommand attempt(ShareEffect.WriteDeadLetters write) {
+    private ShareResult attempt(ShareEffect.WriteDeadLetters write) {
         boolean fails = network.fault(0.2);
         for (int i = 0; i < write.recordCount(); i++) {
             int index = i;
@@ -307,8 +315,8 @@ final class ShareSimulation {
         } else if (network.chance(0.1)) {
             append(write);
         }
-        return new ShareCommand.DeadLettersFailed(
-                GROUP, write.id(), network.pick(List.of(ShareCommand.FailureScope.values())));
+        return new ShareResult.DeadLettersFailed(
+                GROUP, write.id(), network.pick(List.of(ShareResult.FailureScope.values())));
     }
 
     private static boolean isUnwritable(History message) {
@@ -316,7 +324,7 @@ final class ShareSimulation {
     }
 
     /** Models the partition, which ignores a write unless its epoch is higher than all earlier ones of its producer. */
-    private ShareCommand append(ShareEffect.WriteDeadLetters write) {
+    private ShareResult append(ShareEffect.WriteDeadLetters write) {
         long producer = bug == Bug.OVERTAKES_WITH_THE_SAME_PRODUCER_ID
                 ? 0
                 : write.write().producerId();
@@ -336,7 +344,7 @@ final class ShareSimulation {
                 close(message);
             }
         }
-        return new ShareCommand.DeadLettersWritten(GROUP, write.id(), Set.of());
+        return new ShareResult.DeadLettersWritten(GROUP, write.id(), Set.of());
     }
 
     private void close(History message) {

@@ -12,6 +12,7 @@ final class CircuitBreaker {
     /** One bit for each of the latest outcomes, set for a failure. */
     private int failures;
 
+    /** Not stored, so a new coordinator of a paused group probes at once. */
     private long probeAtMillis;
 
     CircuitBreaker(ShareGroupState state, ShareContext context) {

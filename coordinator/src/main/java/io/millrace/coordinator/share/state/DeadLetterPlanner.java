@@ -31,8 +31,12 @@ final class DeadLetterPlanner {
 
     private final ShareGroupState state;
     private final ShareContext context;
+
+    /** The attempts in flight, at most one per write. It is empty after a failover, which restarts all writes. */
     private final Map<Long, Long> numbersByEffect = new HashMap<>();
-    private final Map<Long, ShareCommand.FailureScope> failuresByNumber = new HashMap<>();
+
+    /** The latest failure of each unfinished write. Only a write in this map can be overtaken. */
+    private final Map<Long, ShareResult.FailureScope> failuresByNumber = new HashMap<>();
 
     DeadLetterPlanner(ShareGroupState state, ShareContext context) {
         this.state = state;
@@ -72,6 +76,7 @@ final class DeadLetterPlanner {
                 .map(NavigableSet::first)
                 .collect(Collectors.groupingBy(message -> message.stored.getTopicId()));
         List<NavigableSet<TrackedMessage>> sources = new ArrayList<>(index.failedBySource.values());
+        // Oldest first, so that a busy partition does not starve the others.
         sources.sort(Comparator.comparing(NavigableSet::first));
         for (NavigableSet<TrackedMessage> failed : sources) {
             TrackedMessage next = failed.first();
@@ -87,10 +92,11 @@ final class DeadLetterPlanner {
         }
     }
 
+    /** Returns whether an earlier write has failed for a reason that does not affect the next message. */
     private boolean mayOvertake(TrackedMessage next, TrackedMessage writing) {
-        ShareCommand.FailureScope scope = failuresByNumber.get(writing.delivery.getWriteNumber());
-        return scope == ShareCommand.FailureScope.RECORD
-                || (scope == ShareCommand.FailureScope.SOURCE && !next.source().equals(writing.source()));
+        ShareResult.FailureScope scope = failuresByNumber.get(writing.delivery.getWriteNumber());
+        return scope == ShareResult.FailureScope.RECORD
+                || (scope == ShareResult.FailureScope.SOURCE && !next.source().equals(writing.source()));
     }
 
     private WriteId writeOf(TrackedMessage writing) {
@@ -109,6 +115,10 @@ final class DeadLetterPlanner {
                 + message.delivery.getReasonBytes().size();
     }
 
+    /**
+     * Fixes the messages of a write. None may join it later: if an attempt has succeeded unnoticed, the partition
+     * discards the next attempt as a duplicate, and the added message would be lost.
+     */
     private void commitIntent(NavigableSet<TrackedMessage> failed, long number) {
         List<TrackedMessage> batch = new ArrayList<>();
         long bytes = 0;
@@ -125,10 +135,11 @@ final class DeadLetterPlanner {
                 .setWriteNumber(number));
     }
 
-    void onWritten(ShareCommand.DeadLettersWritten result) {
+    void onWritten(ShareResult.DeadLettersWritten result) {
         Long number = numbersByEffect.remove(result.effectId());
         NavigableSet<TrackedMessage> writing =
                 number == null ? null : state.index().writingByNumber.get(number);
+        // During the attempt, the topic may have been deleted, or an operator may have skipped the messages.
         if (writing != null) {
             List<TrackedMessage> lost = new ArrayList<>();
             List<TrackedMessage> written = new ArrayList<>();
@@ -138,7 +149,7 @@ final class DeadLetterPlanner {
         }
     }
 
-    void onFailed(ShareCommand.DeadLettersFailed result) {
+    void onFailed(ShareResult.DeadLettersFailed result) {
         Long number = numbersByEffect.remove(result.effectId());
         if (number != null) {
             failuresByNumber.put(number, result.scope());

@@ -1,13 +1,19 @@
 package io.millrace.coordinator.share.state;
 
+import static io.millrace.coordinator.share.state.ShareMessages.reply;
+
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Acquire;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.ShareCommand.LeaseAction;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredReceipt;
+import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
-import io.millrace.coordinator.share.state.ShareCommand.Acquire;
-import io.millrace.coordinator.share.state.ShareCommand.Action;
-import io.millrace.coordinator.share.state.ShareCommand.LeaseAction;
 import io.millrace.coordinator.share.state.ShareEffect.Outcome;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
@@ -21,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
@@ -35,29 +42,52 @@ import org.jspecify.annotations.Nullable;
  *      ▲                     │   └── reject, or no retries left ──▶ FAILED ──▶ WRITING ──┘
  *      └─── DELAYED ◀── release, or the lease expires
  * </pre>
+ *
+ * <p>An AVAILABLE or DELAYED message also fails when its time to live ends. A consumer sees a lease only after its
+ * commit, so a new coordinator cannot give the message, or the next one of its key, to a second consumer.
+ *
+ * <p>Stored member ids include the principal; see {@link ShareContext#memberKey}.
  */
 final class LeaseManager {
     static final long WAIT_MILLIS_MAX = 2_000;
     private static final int WAITS_PER_KEY_MAX = 4;
+
+    /** Bounds the records of one event, and the time for which it holds up the coordinator's other groups. */
     private static final int MESSAGES_PER_EVENT_MAX = 2_000;
     /** A failed probe is delayed by this many pauses, so that other messages become the next probes. */
     private static final int PROBE_DELAY_PAUSES = 3;
 
     private static final long AVOID_MILLIS = 30_000;
+    private static final OptionalLong GROUP_BACKOFF = OptionalLong.empty();
 
-    private record WaitKey(String group, String memberId, Set<PartitionKey> partitions) {}
+    /** The topics and partitions of a request as sets, because each event looks them up for the waiting requests. */
+    private record Selection(Set<Long> topicIds, Set<PartitionKey> partitions) {
+        static Selection of(Acquire request) {
+            Set<PartitionKey> partitions = new HashSet<>();
+            request.getPartitionsList().forEach(partition -> partitions.add(CommonMessages.decode(partition)));
+            return new Selection(new HashSet<>(request.getTopicIdsList()), partitions);
+        }
+
+        boolean includes(PartitionKey partition) {
+            return topicIds.contains(partition.topicId()) && (partitions.isEmpty() || partitions.contains(partition));
+        }
+    }
+
+    private record WaitKey(String memberId, Set<PartitionKey> partitions) {}
 
     /**
      * The latest requests with one key. Each has its own wait id, because a member can have two streams after it
      * reconnects. With one id, their requests would end each other's waits in a busy loop.
      */
-    private record Waiter(Acquire request, long untilMillis, List<Long> waitIds) {}
+    private record Waiter(Selection selection, long untilMillis, List<Long> waitIds) {}
 
     private record Receipt(String action, int deliveryCount, PartitionKey partition, long offset) {}
 
     private final ShareGroupState state;
     private final ShareContext context;
     private final CircuitBreaker breaker;
+
+    /** Longest wait first, so that idle consumers take turns. A missing entry only delays a request. */
     private final Map<WaitKey, Waiter> waiters = new LinkedHashMap<>();
     /** Without this, the old messages of an unavailable partition would take up all requests. */
     private final Map<PartitionKey, Long> avoidedUntilMillis = new HashMap<>();
@@ -69,9 +99,11 @@ final class LeaseManager {
     }
 
     ShareReply acquire(Acquire request) {
-        WaitKey key = new WaitKey(state.name, request.memberId(), request.partitions());
+        String memberId = context.memberKey(request.getMemberId());
+        Selection selection = Selection.of(request);
+        WaitKey key = new WaitKey(memberId, selection.partitions());
         Waiter previous = waiters.remove(key);
-        List<TrackedMessage> chosen = choose(request);
+        List<TrackedMessage> chosen = choose(request, selection);
         int leaseMillis = state.settings.leaseMillis();
         if (chosen.isEmpty()) {
             List<Long> waitIds = new ArrayList<>(List.of(++context.lastWaitId));
@@ -79,32 +111,56 @@ final class LeaseManager {
                 previous.waitIds().stream().limit(WAITS_PER_KEY_MAX - 1).forEach(waitIds::add);
             }
             context.deferral = Optional.of(new Decision.Deferral(context.lastWaitId, WAIT_MILLIS_MAX));
+            // A request needs no membership, so the limit on members does not bound the waiters.
             if (waiters.size() < 4 * context.limits.membersMax()) {
-                waiters.put(key, new Waiter(request, context.nowMillis + WAIT_MILLIS_MAX, waitIds));
+                waiters.put(key, new Waiter(selection, context.nowMillis + WAIT_MILLIS_MAX, waitIds));
             }
         } else if (breaker.isOpen()) {
+            // This delivery is the probe of the current pause.
             breaker.startPause();
         }
+        // The delivery counts from its start, so a message that crashes its consumers uses up its retries.
         state.transition(chosen, message -> message.next(Status.LEASED)
                 .setCount(message.delivery.getCount() + 1)
-                .setMemberId(request.memberId())
-                .setSessionId(request.sessionId())
+                .setMemberId(memberId)
+                .setSessionId(request.getSessionId())
                 .setLeaseMillis(leaseMillis));
         state.count(Outcome.DELIVERED, chosen.size());
-        return ShareReply.Acquired.of(
-                chosen.stream()
-                        .map(message -> new ShareReply.Lease(message.location(), message.delivery.getCount()))
-                        .toList(),
-                leaseMillis,
-                chosen.stream()
-                        .mapToInt(message -> message.stored.getSizeBytes())
-                        .sum(),
-                state.settings.readCommitted());
+        return acquired(chosen);
+    }
+
+    private ShareReply acquired(List<TrackedMessage> leased) {
+        var acquired = ShareReply.Acquired.newBuilder()
+                .setLeaseMillis(state.settings.leaseMillis())
+                .setReadCommitted(state.settings.readCommitted());
+        ShareReply.LeaseRun.Builder run = null;
+        for (TrackedMessage message : leased) {
+            StoredShareMessage stored = message.stored;
+            if (run == null || !continues(run, message)) {
+                run = acquired.addRunsBuilder()
+                        .setTopicId(stored.getTopicId())
+                        .setPartition(stored.getPartition())
+                        .setDeliveryCount(message.delivery.getCount())
+                        .setDeadLetterTopicId(stored.getDeadLetterTopicId())
+                        .setDeadLetterOffset(stored.getDeadLetterOffset());
+            }
+            run.addOffsets(stored.getOffset());
+            acquired.setSizeBytes(acquired.getSizeBytes() + stored.getSizeBytes());
+        }
+        return reply().setAcquired(acquired).build();
+    }
+
+    private static boolean continues(ShareReply.LeaseRun.Builder run, TrackedMessage message) {
+        return run.getTopicId() == message.stored.getTopicId()
+                && run.getPartition() == message.stored.getPartition()
+                && run.getDeliveryCount() == message.delivery.getCount()
+                && run.getDeadLetterTopicId() == 0
+                && message.stored.getDeadLetterTopicId() == 0;
     }
 
     /** Takes from as few partitions as possible, oldest first. A probe is a partition's newest message instead. */
-    private List<TrackedMessage> choose(Acquire request) {
-        int countMax = Math.min(allowance(), Math.min(request.messagesMax(), MESSAGES_PER_EVENT_MAX));
+    private List<TrackedMessage> choose(Acquire request, Selection selection) {
+        int countMax = Math.min(allowance(), Math.min(request.getMessagesMax(), MESSAGES_PER_EVENT_MAX));
         Comparator<NavigableSet<TrackedMessage>> order = breaker.isOpen()
                 ? Comparator.comparingLong(set -> -set.last().sequence())
                 : Comparator.comparingLong(set -> set.first().sequence());
@@ -112,7 +168,7 @@ final class LeaseManager {
         List<TrackedMessage> chosen = new ArrayList<>();
         List<TrackedMessage> twins = new ArrayList<>();
         long bytes = 0;
-        for (NavigableSet<TrackedMessage> partition : deliverableTo(request)
+        for (NavigableSet<TrackedMessage> partition : deliverableTo(selection)
                 .sorted(Comparator.comparing(this::isAvoided).thenComparing(order))
                 .toList()) {
             if (isAvoided(partition) && !chosen.isEmpty()) {
@@ -122,9 +178,10 @@ final class LeaseManager {
             int free = freeLeases(partition.first().partition());
             for (TrackedMessage message : breaker.isOpen() ? partition.descendingSet() : partition) {
                 bytes += message.stored.getSizeBytes();
+                // A due message has outlived its time to live. It remains if expire() has reached its limit.
                 if (chosen.size() + twins.size() >= countMax
                         || offsets.size() >= free
-                        || (bytes > request.bytesMax() && !chosen.isEmpty())
+                        || (bytes > request.getBytesMax() && !chosen.isEmpty())
                         || message.dueMillis <= context.nowMillis) {
                     break;
                 }
@@ -134,16 +191,14 @@ final class LeaseManager {
                 (isUnique ? chosen : twins).add(message);
             }
         }
+        // A twin that stayed deliverable would wake the waiting consumers in a busy loop.
         state.transition(twins, message -> delayed(message, WAIT_MILLIS_MAX));
         return chosen;
     }
 
-    private Stream<NavigableSet<TrackedMessage>> deliverableTo(Acquire request) {
+    private Stream<NavigableSet<TrackedMessage>> deliverableTo(Selection selection) {
         return state.index().deliverable.entrySet().stream()
-                .filter(entry -> request.topicIds().contains(entry.getKey().topicId())
-                        && freeLeases(entry.getKey()) > 0
-                        && (request.partitions().isEmpty()
-                                || request.partitions().contains(entry.getKey())))
+                .filter(entry -> selection.includes(entry.getKey()) && freeLeases(entry.getKey()) > 0)
                 .map(Map.Entry::getValue);
     }
 
@@ -155,6 +210,7 @@ final class LeaseManager {
         return avoidedUntilMillis.containsKey(partition.first().partition());
     }
 
+    /** Returns how many more leases the group may grant. Unwritten dead letters count, for backpressure. */
     private int allowance() {
         MessageIndex index = state.index();
         return Math.min(
@@ -173,8 +229,8 @@ final class LeaseManager {
                 entries.remove();
             } else if (remaining <= 0) {
                 return;
-            } else if (deliverableTo(entry.getValue().request()).findAny().isPresent()) {
-                ShareReply empty = new ShareReply.Acquired(List.of(), state.settings.leaseMillis(), 0, true);
+            } else if (deliverableTo(entry.getValue().selection()).findAny().isPresent()) {
+                ShareReply empty = acquired(List.of());
                 for (Long waitId : entry.getValue().waitIds()) {
                     context.completions.add(new StateChange.Completion<>(waitId, empty));
                 }
@@ -184,61 +240,85 @@ final class LeaseManager {
         }
     }
 
-    ShareReply settle(String memberId, List<LeaseAction> actions) {
-        List<List<Long>> notLeased = new ArrayList<>();
+    ShareReply settle(ShareCommand command) {
+        String memberId = context.memberKey(command.getSettle().getMemberId());
+        List<LeaseAction> actions = command.getSettle().getActionsList();
+        for (LeaseAction action : actions) {
+            if (action.getAction() == Action.ACTION_UNSPECIFIED || action.getAction() == Action.UNRECOGNIZED) {
+                return ShareMessages.UNKNOWN;
+            }
+        }
+        var settled = command.getKafka() ? settleByPartition(memberId, actions) : settleEach(memberId, actions);
+        return reply().setSettled(settled).build();
+    }
+
+    private ShareReply.Settled.Builder settleEach(String memberId, List<LeaseAction> actions) {
+        var settled = ShareReply.Settled.newBuilder();
+        // Built on demand, because only a late or repeated settlement needs it.
         Set<Receipt> earlier = null;
         for (LeaseAction action : actions) {
             Set<TrackedMessage> held = new LinkedHashSet<>();
-            List<Long> failed = new ArrayList<>();
-            for (long offset : action.offsets()) {
+            var failed = ShareReply.NotLeased.newBuilder();
+            for (long offset : action.getOffsetsList()) {
                 TrackedMessage message = heldAt(memberId, action, offset);
                 if (message != null) {
                     held.add(message);
                     continue;
                 }
                 earlier = earlier == null ? receiptsOf(memberId) : earlier;
-                if (!earlier.contains(
-                        new Receipt(action.action().name(), action.deliveryCount(), action.partition(), offset))) {
-                    failed.add(offset);
+                if (!earlier.contains(new Receipt(
+                        action.getAction().name(), action.getDeliveryCount(), partitionOf(action), offset))) {
+                    failed.addOffsets(offset);
                 }
             }
             if (!held.isEmpty()) {
                 apply(memberId, action, held);
             }
-            notLeased.add(failed);
+            settled.addNotLeased(failed);
         }
-        return new ShareReply.Settled(notLeased);
+        return settled;
     }
 
-    /** See {@link ShareCommand.Settle#kafka}. */
-    ShareReply settleByPartition(String memberId, List<LeaseAction> actions) {
+    /** Settles by Kafka's rules, because its responses have only one error code for each partition. */
+    private ShareReply.Settled.Builder settleByPartition(String memberId, List<LeaseAction> actions) {
         Map<PartitionKey, Long> lastNotHeld = new TreeMap<>();
         for (LeaseAction action : actions) {
-            action.offsets().stream()
+            action.getOffsetsList().stream()
                     .filter(offset -> heldAt(memberId, action, offset) == null
-                            || (action.action() == Action.RENEW && !state.settings.renewable()))
-                    .forEach(offset -> lastNotHeld.merge(action.partition(), offset, Math::max));
+                            || (action.getAction() == Action.RENEW && !state.settings.renewable()))
+                    .forEach(offset -> lastNotHeld.merge(partitionOf(action), offset, Math::max));
         }
+        // Kafka ignores offsets below the start offset. Finding that takes linear time, so only a miss does it.
         if (!lastNotHeld.isEmpty()) {
             Map<PartitionKey, Long> starts = new HashMap<>();
             state.cursors.forEach((key, cursor) -> starts.put(key, cursor.getPosition()));
             state.messages.values().forEach(it -> starts.merge(it.partition(), it.stored.getOffset(), Math::min));
             lastNotHeld.entrySet().removeIf(last -> last.getValue() < starts.getOrDefault(last.getKey(), 0L));
         }
-        Predicate<LeaseAction> valid = action -> !lastNotHeld.containsKey(action.partition());
-        settle(memberId, actions.stream().filter(valid).toList());
-        return new ShareReply.Settled(actions.stream()
-                .map(action -> valid.test(action) ? List.<Long>of() : action.offsets())
-                .toList());
+        Predicate<LeaseAction> valid = action -> !lastNotHeld.containsKey(partitionOf(action));
+        settleEach(memberId, actions.stream().filter(valid).toList());
+        var settled = ShareReply.Settled.newBuilder();
+        for (LeaseAction action : actions) {
+            settled.addNotLeasedBuilder().addAllOffsets(valid.test(action) ? List.of() : action.getOffsetsList());
+        }
+        return settled;
     }
 
+    /**
+     * Returns the message if the member holds it. A lease can expire and go to the same member again while a settlement
+     * is in flight. The delivery count keeps that settlement from ending the new lease.
+     */
     private @Nullable TrackedMessage heldAt(String memberId, LeaseAction action, long offset) {
-        TrackedMessage message = state.index().leasedAt(action.partition(), offset);
+        TrackedMessage message = state.index().leasedAt(partitionOf(action), offset);
         return message != null
                         && message.delivery.getMemberId().equals(memberId)
-                        && (action.deliveryCount() == 0 || action.deliveryCount() == message.delivery.getCount())
+                        && (action.getDeliveryCount() == 0 || action.getDeliveryCount() == message.delivery.getCount())
                 ? message
                 : null;
+    }
+
+    private static PartitionKey partitionOf(LeaseAction action) {
+        return CommonMessages.decode(action.getPartition());
     }
 
     private Set<Receipt> receiptsOf(String memberId) {
@@ -255,33 +335,36 @@ final class LeaseManager {
     }
 
     private void apply(String memberId, LeaseAction action, Set<TrackedMessage> held) {
-        String reason = action.reason();
-        switch (action.action()) {
+        String reason = action.getReason();
+        OptionalLong delayMillis = action.hasDelayMillis() ? OptionalLong.of(action.getDelayMillis()) : GROUP_BACKOFF;
+        switch (action.getAction()) {
             case ACKNOWLEDGE -> {
                 state.finish(held, Outcome.ACKNOWLEDGED);
                 breaker.record(false, held.size());
             }
-            case RELEASE ->
-                retry(held, action.delayMillis(), reason.isEmpty() ? "released with no retries left" : reason);
+            case RELEASE -> retry(held, delayMillis, reason.isEmpty() ? "released with no retries left" : reason);
             case REJECT -> {
                 state.transition(held, message -> failed(message, reason.isEmpty() ? "rejected" : reason));
                 breaker.record(true, held.size());
             }
+            // The same state again makes the index restart the lease's timer.
             case RENEW -> state.transition(held, message -> message.delivery.toBuilder());
             case RETURN -> returnUncounted(held);
             case UNREADABLE -> {
                 returnUncounted(held);
-                avoidedUntilMillis.put(action.partition(), context.nowMillis + AVOID_MILLIS);
+                avoidedUntilMillis.put(partitionOf(action), context.nowMillis + AVOID_MILLIS);
             }
             case LOST -> state.finish(held, Outcome.LOST);
+            case ACTION_UNSPECIFIED, UNRECOGNIZED -> throw new IllegalStateException("unexpected action: " + action);
         }
-        if (action.action() != Action.RENEW) {
+        // A renewal has no receipt, because its repetition must fail once the lease has ended.
+        if (action.getAction() != Action.RENEW) {
             StoredReceipt.Builder receipt = StoredReceipt.newBuilder()
                     .setMemberId(memberId)
-                    .setAction(action.action().name())
-                    .setDeliveryCount(action.deliveryCount())
-                    .setTopicId(action.partition().topicId())
-                    .setPartition(action.partition().partition());
+                    .setAction(action.getAction().name())
+                    .setDeliveryCount(action.getDeliveryCount())
+                    .setTopicId(action.getPartition().getTopicId())
+                    .setPartition(action.getPartition().getPartition());
             held.forEach(message -> receipt.addOffsets(message.stored.getOffset()));
             state.write(ShareGroupState.newRecord().setReceipt(receipt));
         }
@@ -295,35 +378,39 @@ final class LeaseManager {
     }
 
     /** A disconnected member may still be processing its messages, so it keeps them if the group orders keys. */
-    void endSession(String memberId, ShareCommand.EndSession end) {
+    ShareReply endSession(ShareCommand.EndSession end) {
+        String memberId = context.memberKey(end.getMemberId());
         List<TrackedMessage> held = state.index().leased().stream()
-                .filter(it -> it.delivery.getSessionId() == end.sessionId()
+                .filter(it -> it.delivery.getSessionId() == end.getSessionId()
                         && it.delivery.getMemberId().equals(memberId))
                 .toList();
-        if (!end.disconnected() && !state.settings.kafkaDefaults()) {
+        if (!end.getDisconnected() && !state.settings.kafkaDefaults()) {
             returnUncounted(held);
-        } else if (!held.isEmpty() && !(end.disconnected() && state.settings.keyOrdered())) {
-            retry(held, -1, "the share session ended with no retries left");
+        } else if (!held.isEmpty() && !(end.getDisconnected() && state.settings.keyOrdered())) {
+            retry(held, GROUP_BACKOFF, "the share session ended with no retries left");
         }
+        return ShareMessages.DONE;
     }
 
     private void returnUncounted(Collection<TrackedMessage> held) {
         state.transition(held, message -> message.next(Status.AVAILABLE).setCount(message.delivery.getCount() - 1));
     }
 
-    /** @param delayMillis negative for the group's backoff */
-    private void retry(Collection<TrackedMessage> held, long delayMillis, String reason) {
+    /** Ends failed deliveries. Each message waits for its retry, or fails for good if it has no retries left. */
+    private void retry(Collection<TrackedMessage> held, OptionalLong delayMillis, String reason) {
         ShareSettings settings = state.settings;
         long pauseMillis = settings.breakerPauseMillis() * (breaker.isOpen() ? PROBE_DELAY_PAUSES : 1);
         breaker.record(true, held.size());
         state.transition(held, message -> {
             int count = message.delivery.getCount();
             if (breaker.isOpen()) {
-                return delayed(message, Math.max(delayMillis, pauseMillis)).setCount(count - 1);
+                // During an outage every message fails, so the failure does not use up a retry.
+                return delayed(message, Math.max(delayMillis.orElse(0), pauseMillis))
+                        .setCount(count - 1);
             }
             return count > settings.retriesMax()
                     ? failed(message, reason)
-                    : delayed(message, delayMillis < 0 ? settings.backoffAfter(count) : delayMillis);
+                    : delayed(message, delayMillis.orElse(settings.backoffAfter(count)));
         });
         state.count(
                 Outcome.RETRIED,
@@ -358,7 +445,7 @@ final class LeaseManager {
             (message.status() == Status.LEASED ? leased : others).add(message);
         }
         if (!leased.isEmpty()) {
-            retry(leased, -1, "the lease expired with no retries left");
+            retry(leased, GROUP_BACKOFF, "the lease expired with no retries left");
         }
         state.transition(
                 others,

@@ -26,18 +26,24 @@ import org.jspecify.annotations.Nullable;
 final class MessageIndex {
     private record LeaseKey(PartitionKey partition, long offset) {}
 
-    // The maps have no empty values.
+    // The maps have no empty values. A message is in the collections for its current status only.
     final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> deliverable = new TreeMap<>();
     final NavigableMap<PartitionKey, NavigableSet<TrackedMessage>> failedBySource = new TreeMap<>();
     final NavigableMap<Long, NavigableSet<TrackedMessage>> writingByNumber = new TreeMap<>();
+
+    /** Exactly the messages with a due time. That is the sort key, so only {@link #schedule} may change it. */
     final NavigableSet<TrackedMessage> timers =
             new TreeSet<>(Comparator.<TrackedMessage>comparingLong(message -> message.dueMillis)
                     .thenComparingLong(TrackedMessage::sequence));
 
     boolean deadLettersFailing;
 
+    /** At most one lease per offset, because a settlement names a message by its offset. */
     private final Map<LeaseKey, TrackedMessage> leases = new LinkedHashMap<>();
+
+    /** The unfinished messages of each key hash, by sequence. Empty without key ordering. */
     private final Map<Long, ArrayDeque<TrackedMessage>> byKey = new HashMap<>();
+
     private final Map<PartitionKey, NavigableSet<TrackedMessage>> leasedByPartition = new TreeMap<>();
     private final ShareSettings settings;
 
@@ -110,6 +116,7 @@ final class MessageIndex {
             case LEASED -> {
                 put(leasedByPartition, message.partition(), message);
                 leases.put(new LeaseKey(message.partition(), message.stored.getOffset()), message);
+                // The log has the lease's duration and not its end, because the clocks of coordinators differ.
                 schedule(message, nowMillis + message.delivery.getLeaseMillis());
             }
             case DELAYED -> schedule(message, Math.min(expiryMillis, message.delivery.getRetryAtMillis()));

@@ -1,8 +1,14 @@
 package io.millrace.coordinator.share.state;
 
+import static io.millrace.coordinator.share.state.ShareMessages.reply;
+
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
-import io.millrace.coordinator.share.state.ShareReply.Stage;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.ShareMessage;
+import io.millrace.protocol.v1.ShareMessage.State;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -20,7 +26,9 @@ final class MessageInspector {
     }
 
     /** Returns empty if the group does not consume the partition. */
-    Optional<ShareReply.GroupTrace> trace(PartitionKey partition, long offset) {
+    Optional<ShareReply.GroupTrace> trace(ShareCommand.TraceMessage query) {
+        PartitionKey partition = CommonMessages.decode(query.getPartition());
+        long offset = query.getOffset();
         StoredCursor cursor = state.cursors.get(partition);
         if (cursor == null) {
             return Optional.empty();
@@ -28,59 +36,72 @@ final class MessageInspector {
         StoredCursor redrive = state.cursors.getOrDefault(
                 new PartitionKey(partition.topicId(), ScanPlanner.REDRIVE_PARTITION),
                 StoredCursor.getDefaultInstance());
-        return Optional.of(new ShareReply.GroupTrace(
-                state.name,
-                state.damaged,
-                state.header.getPaused(),
-                cursor.getPosition() > offset,
-                state.settings.filter(),
-                state.settings.readCommitted(),
-                !state.settings.deadLetters(),
-                cursor.getDeadLettered(),
-                ShareReply.RedriveProgress.of(redrive),
-                state.messages.values().stream()
-                        .filter(message -> message.stored.getOffset() == offset
-                                && message.partition().equals(partition))
-                        .findFirst()
-                        .map(this::describe)));
+        var trace = ShareReply.GroupTrace.newBuilder()
+                .setGroup(state.name)
+                .setDamaged(state.damaged)
+                .setPaused(state.header.getPaused())
+                .setScanned(cursor.getPosition() > offset)
+                .setFilter(state.settings.filter())
+                .setReadCommitted(state.settings.readCommitted())
+                .setDiscards(!state.settings.deadLetters())
+                .setDeadLettered(cursor.getDeadLettered())
+                .setRedrive(redrive);
+        state.messages.values().stream()
+                .filter(message -> message.stored.getOffset() == offset
+                        && message.partition().equals(partition))
+                .findFirst()
+                .ifPresent(message -> trace.setMessage(describe(message)));
+        return Optional.of(trace.build());
     }
 
     /** Lists the blocked messages last, because one failing key can have thousands of them. */
-    ShareReply list(int limit) {
+    ShareReply list(ShareCommand.ListMessages query) {
+        int limit = query.getLimit();
         List<TrackedMessage> active = new ArrayList<>();
         List<TrackedMessage> blocked = new ArrayList<>();
         for (TrackedMessage message : state.messages.values()) {
-            Stage stage = stageOf(message);
-            List<TrackedMessage> list = stage == Stage.BLOCKED ? blocked : active;
-            if (stage != Stage.AVAILABLE && list.size() <= limit) {
+            State stage = stageOf(message);
+            List<TrackedMessage> list = stage == State.BLOCKED ? blocked : active;
+            if (stage != State.AVAILABLE && list.size() <= limit) {
                 list.add(message);
             }
         }
         active.addAll(blocked);
-        return new ShareReply.MessagesListed(
-                active.stream().limit(limit).map(this::describe).toList(), active.size() > limit);
+        var listed = ShareReply.MessagesListed.newBuilder().setTruncated(active.size() > limit);
+        for (TrackedMessage message : active.subList(0, Math.min(limit, active.size()))) {
+            listed.addMessagesBuilder().setTopicId(message.stored.getTopicId()).setMessage(describe(message));
+        }
+        return reply().setMessagesListed(listed).build();
     }
 
-    private Stage stageOf(TrackedMessage message) {
+    private State stageOf(TrackedMessage message) {
         return switch (message.status()) {
-            case LEASED -> Stage.LEASED;
-            case DELAYED -> Stage.RETRYING;
-            case FAILED, WRITING -> Stage.DEAD_LETTERING;
-            default -> state.index().oldestWithKeyOf(message).equals(message) ? Stage.AVAILABLE : Stage.BLOCKED;
+            case LEASED -> State.LEASED;
+            case DELAYED -> State.RETRYING;
+            case FAILED, WRITING -> State.DEAD_LETTERING;
+            default -> state.index().oldestWithKeyOf(message).equals(message) ? State.AVAILABLE : State.BLOCKED;
         };
     }
 
-    private ShareReply.UnfinishedMessage describe(TrackedMessage message) {
+    private ShareMessage.Builder describe(TrackedMessage message) {
         TrackedMessage oldest = state.index().oldestWithKeyOf(message); // building the index also sets dueMillis
-        Stage stage = stageOf(message);
-        return new ShareReply.UnfinishedMessage(
-                message.location(),
-                stage,
-                message.delivery.getCount(),
-                ShareContext.memberIdOf(message.delivery.getMemberId()),
-                clientIds.apply(message.delivery.getMemberId()),
-                stage == Stage.LEASED ? message.dueMillis : message.delivery.getRetryAtMillis(),
-                stage == Stage.BLOCKED ? Optional.of(oldest.location()) : Optional.empty(),
-                message.delivery.getReason());
+        State stage = stageOf(message);
+        ShareMessage.Builder described = ShareMessage.newBuilder()
+                .setGroup(state.name)
+                .setPartition(message.stored.getPartition())
+                .setOffset(message.stored.getOffset())
+                .setState(stage)
+                .setDeliveryCount(message.delivery.getCount())
+                .setMemberId(ShareContext.memberIdOf(message.delivery.getMemberId()))
+                .setClientId(clientIds.apply(message.delivery.getMemberId()))
+                .setDeadlineMillis(stage == State.LEASED ? message.dueMillis : message.delivery.getRetryAtMillis())
+                .setFailureReason(message.delivery.getReason());
+        if (stage == State.BLOCKED) {
+            described
+                    .getBlockedByBuilder()
+                    .setPartition(oldest.stored.getPartition())
+                    .setOffset(oldest.stored.getOffset());
+        }
+        return described;
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.state;
 
+import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.protocol.PartitionKey;
 
 /**
@@ -12,6 +13,22 @@ import io.millrace.protocol.PartitionKey;
 public record MessageLocation(PartitionKey partition, long offset, long deadLetterTopicId, long deadLetterOffset) {
     public MessageLocation(PartitionKey partition, long offset) {
         this(partition, offset, 0, 0);
+    }
+
+    static MessageLocation of(StoredShareMessage stored) {
+        PartitionKey partition = new PartitionKey(stored.getTopicId(), stored.getPartition());
+        return new MessageLocation(
+                partition, stored.getOffset(), stored.getDeadLetterTopicId(), stored.getDeadLetterOffset());
+    }
+
+    /** Starts a stored message with this location. */
+    public StoredShareMessage.Builder toStored() {
+        return StoredShareMessage.newBuilder()
+                .setTopicId(partition.topicId())
+                .setPartition(partition.partition())
+                .setOffset(offset)
+                .setDeadLetterTopicId(deadLetterTopicId)
+                .setDeadLetterOffset(deadLetterOffset);
     }
 
     public boolean redriven() {

@@ -1,5 +1,10 @@
 package io.millrace.coordinator.share.state;
 
+import static io.millrace.coordinator.share.state.ShareMessages.rejected;
+import static io.millrace.coordinator.share.state.ShareMessages.reply;
+
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareMessage;
@@ -23,9 +28,15 @@ import java.util.stream.Stream;
 /**
  * The cursors of one group. It scans a partition while consumers ask for its topic and it has few deliverable messages,
  * which takes it past the messages of blocked keys. Each cursor has at most one current scan.
+ *
+ * <p>A topic's redrive cursor scans its dead-letter topic. The dead letters below its resolved offset were redriven or
+ * purged. Those from its position to its end offset still wait for their redrive.
  */
 final class ScanPlanner {
+
+    /** The partition number in the key of a redrive cursor. It is stored, and appears in backups. */
     static final int REDRIVE_PARTITION = -1;
+
     private static final int RECORDS_MAX = 2_000;
     private static final long DEMAND_MILLIS = 30_000;
     private static final long LONG_POLL_MILLIS = 5_000;
@@ -40,12 +51,17 @@ final class ScanPlanner {
 
     private final ShareGroupState state;
     private final ShareContext context;
+
+    /** The scans by effect id. They are not stored, because a new coordinator scans again from the cursors. */
     private final Map<Long, ShareEffect.Scan> inFlight = new HashMap<>();
 
     /** The id of each cursor's current scan. Other scans in flight are from before a reset, and are ignored. */
     private final Map<PartitionKey, Long> scanning = new HashMap<>();
 
+    /** By topic id. A group without consumers stops scanning, so its backlog stays in the log and takes no heap. */
     private final Map<Long, Long> demandUntilMillis = new HashMap<>();
+
+    /** The highest log start offsets seen. The search for deleted records runs only when one of them rises. */
     private final Map<PartitionKey, Long> logStarts = new HashMap<>();
 
     ScanPlanner(ShareGroupState state, ShareContext context) {
@@ -55,15 +71,15 @@ final class ScanPlanner {
 
     /** Adds the missing cursors of a topic. Partitions that are added to a known topic are read from their start. */
     Optional<ApiError> subscribe(ShareCommand.SubscribedTopic topic) {
-        int known = cursorsOf(topic.id()).size();
-        Optional<ApiError> full = checkNewCursors(topic, topic.partitions() - known);
+        int known = cursorsOf(topic.getId()).size();
+        Optional<ApiError> full = checkNewCursors(topic, topic.getPartitions() - known);
         if (full.isPresent()) {
             return full;
         }
         long start = state.settings.kafkaDefaults() ? ShareEffect.UNDECIDED : state.settings.startPosition();
-        for (int partition = known; partition < topic.partitions(); partition++) {
+        for (int partition = known; partition < topic.getPartitions(); partition++) {
             state.write(StoredCursor.newBuilder()
-                    .setTopicId(topic.id())
+                    .setTopicId(topic.getId())
                     .setPartition(partition)
                     .setPosition(known == 0 ? start : ShareEffect.EARLIEST));
         }
@@ -74,46 +90,50 @@ final class ScanPlanner {
         if (count > 0 && state.cursors.size() + count > context.limits.partitionsMax()) {
             return Optional.of(new ApiError.InvalidRequest(
                     "topics",
-                    "with topic '" + topic.name() + "', the group would have more than "
+                    "with topic '" + topic.getName() + "', the group would have more than "
                             + context.limits.partitionsMax() + " partitions; use several groups"));
         }
         return context.partitions.check(state.owner(), count);
     }
 
+    /** Checks all topics before it writes its one record, so that a rejected reset changes nothing. */
     ShareReply reset(ShareCommand.Reset command, LongPredicate isDeleted) {
         StoredShareReset.Builder reset = StoredShareReset.newBuilder();
         int added = 0;
-        for (ShareCommand.StartOffsets start : command.starts()) {
-            ShareCommand.SubscribedTopic topic = start.topic();
-            added += Math.max(0, topic.partitions() - cursorsOf(topic.id()).size());
-            Optional<ApiError> error = isDeleted.test(topic.id())
-                    ? Optional.of(new ApiError.UnknownTopic(topic.name()))
+        for (ShareCommand.StartOffsets start : command.getStartsList()) {
+            ShareCommand.SubscribedTopic topic = start.getTopic();
+            added +=
+                    Math.max(0, topic.getPartitions() - cursorsOf(topic.getId()).size());
+            Optional<ApiError> error = isDeleted.test(topic.getId())
+                    ? Optional.of(new ApiError.UnknownTopic(topic.getName()))
                     : checkNewCursors(topic, added);
             if (error.isPresent()) {
-                return new ShareReply.Rejected(error.get());
+                return rejected(error.get());
             }
             addCursors(start, reset);
         }
-        Set<Long> removed = new TreeSet<>(command.removedTopicIds());
+        Set<Long> removed = new TreeSet<>(command.getRemovedTopicIdsList());
         removed.removeIf(id -> cursorsOf(id).isEmpty());
         state.write(ShareGroupState.newRecord().setReset(reset.addAllRemovedTopicIds(removed)));
+        // A scan in flight began at the old position. Its result would move the cursor and undo the reset.
         reset.getCursorsList().forEach(cursor -> scanning.remove(ShareGroupState.keyOf(cursor)));
         scanning.keySet().retainAll(state.cursors.keySet());
         demandUntilMillis.clear();
         logStarts.clear();
-        return new ShareReply.WasReset(removed);
+        return reply().setWasReset(ShareReply.WasReset.newBuilder().addAllRemovedTopicIds(removed))
+                .build();
     }
 
     /** Adds the topic's missing cursors too, because {@link #subscribe} expects them to have no gaps. */
     private void addCursors(ShareCommand.StartOffsets start, StoredShareReset.Builder reset) {
-        long topicId = start.topic().id();
+        long topicId = start.getTopic().getId();
         long unnamed = cursorsOf(topicId).isEmpty() ? ShareEffect.UNDECIDED : ShareEffect.EARLIEST;
-        for (int partition = 0; partition < start.topic().partitions(); partition++) {
+        for (int partition = 0; partition < start.getTopic().getPartitions(); partition++) {
             StoredCursor known = state.cursors.get(new PartitionKey(topicId, partition));
             StoredCursor.Builder cursor = known != null
                     ? known.toBuilder()
                     : StoredCursor.newBuilder().setTopicId(topicId).setPartition(partition);
-            Long offset = start.offsets().get(partition);
+            Long offset = start.getOffsetsMap().get(partition);
             if (offset != null) {
                 reset.addCursors(cursor.setPosition(offset < 0 ? ShareEffect.UNDECIDED : offset));
             } else if (known == null) {
@@ -122,12 +142,17 @@ final class ScanPlanner {
         }
     }
 
+    /** Returns the cursors of a topic's partitions, without its redrive cursor. */
     private Collection<StoredCursor> cursorsOf(long topicId) {
         return state.cursors
                 .subMap(new PartitionKey(topicId, 0), new PartitionKey(topicId, Integer.MAX_VALUE))
                 .values();
     }
 
+    /**
+     * Returns whether no start depends on the time of its lookup any more. Until then, a record that an application
+     * produces after subscribing could precede the lookup, and would never be delivered.
+     */
     boolean hasStartOffsets(long topicId) {
         return cursorsOf(topicId).stream()
                 .map(StoredCursor::getPosition)
@@ -160,24 +185,25 @@ final class ScanPlanner {
         logStarts.keySet().removeIf(partition -> isDeleted.test(partition.topicId()));
     }
 
-    Optional<ApiError> resolveDeadLetters(ShareCommand.ResolveDeadLetters command) {
-        if (cursorsOf(command.topicId()).isEmpty()) {
-            return Optional.of(NEVER_CONSUMED);
+    ShareReply resolveDeadLetters(ShareCommand.ResolveDeadLetters command) {
+        if (cursorsOf(command.getTopicId()).isEmpty()) {
+            return rejected(NEVER_CONSUMED);
         }
-        StoredCursor.Builder cursor = redriveCursor(command.topicId(), command.deadLetterTopicId());
-        if (cursor.getDeadLetterTopicId() == command.deadLetterTopicId()
-                && command.endOffset() > cursor.getResolvedOffset()) {
-            if (command.redrive() && cursor.getPosition() >= cursor.getEndOffset()) {
+        StoredCursor.Builder cursor = redriveCursor(command.getTopicId(), command.getDeadLetterTopicId());
+        if (cursor.getDeadLetterTopicId() == command.getDeadLetterTopicId()
+                && command.getEndOffset() > cursor.getResolvedOffset()) {
+            if (command.getRedrive() && cursor.getPosition() >= cursor.getEndOffset()) {
                 cursor.setPosition(cursor.getResolvedOffset());
-            } else if (command.redrive() && cursor.getResolvedOffset() > cursor.getEndOffset()) {
-                return Optional.of(new ApiError.PolicyViolation(
+            } else if (command.getRedrive() && cursor.getResolvedOffset() > cursor.getEndOffset()) {
+                // A cursor has one range. Extending it would also redrive the purged dead letters in between.
+                return rejected(new ApiError.PolicyViolation(
                         "a redrive from before the last purge is in progress; let the group consume it, and retry"));
             }
-            cursor.setResolvedOffset(command.endOffset())
-                    .setEndOffset(command.redrive() ? command.endOffset() : cursor.getEndOffset());
+            cursor.setResolvedOffset(command.getEndOffset())
+                    .setEndOffset(command.getRedrive() ? command.getEndOffset() : cursor.getEndOffset());
         }
         state.write(pruned(cursor)); // also without a change, so that a deposed coordinator cannot confirm it
-        return Optional.empty();
+        return ShareMessages.DONE;
     }
 
     /** Returns the cursor for this dead-letter topic, or for a newer one that has replaced it. */
@@ -191,31 +217,31 @@ final class ScanPlanner {
                         .setDeadLetterTopicId(deadLetterTopicId);
     }
 
-    Optional<ApiError> redriveOne(ShareCommand.ScannedMessage letter, LongPredicate isDeleted) {
-        MessageLocation at = letter.location();
+    ShareReply redriveOne(StoredShareMessage letter, LongPredicate isDeleted) {
+        MessageLocation at = MessageLocation.of(letter);
         long offset = at.deadLetterOffset();
         StoredCursor.Builder cursor = redriveCursor(at.partition().topicId(), at.deadLetterTopicId());
         int remembered = state.cursors.values().stream()
                 .mapToInt(StoredCursor::getRedrivenOffsetsCount)
                 .sum();
         if (cursorsOf(cursor.getTopicId()).isEmpty()) {
-            return Optional.of(NEVER_CONSUMED);
+            return rejected(NEVER_CONSUMED);
         } else if (isDeleted.test(at.deadLetterTopicId()) || cursor.getDeadLetterTopicId() != at.deadLetterTopicId()) {
-            return Optional.of(new ApiError.InvalidRequest("topic", "its dead-letter topic was deleted"));
+            return rejected(new ApiError.InvalidRequest("topic", "its dead-letter topic was deleted"));
         } else if (offset < cursor.getResolvedOffset()
                 || cursor.getRedrivenOffsetsList().contains(offset)) {
-            return Optional.of(
+            return rejected(
                     new ApiError.InvalidRequest("offset", "dead letter " + offset + " was already redriven or purged"));
         } else if (remembered >= ShareLimits.SINGLE_REDRIVES_MAX) {
-            return Optional.of(new ApiError.PolicyViolation("the group has redriven " + remembered
+            return rejected(new ApiError.PolicyViolation("the group has redriven " + remembered
                     + " dead letters individually, which is the limit; redrive or purge all remaining ones"));
         } else if (capacity() < 1) {
-            return Optional.of(new ApiError.PolicyViolation("the group has " + state.messages.size()
+            return rejected(new ApiError.PolicyViolation("the group has " + state.messages.size()
                     + " unfinished messages, which is its limit; let it consume some, and retry"));
         }
         track(List.of(letter), offset + 1);
         state.write(cursor.addRedrivenOffsets(offset));
-        return Optional.empty();
+        return ShareMessages.DONE;
     }
 
     /** Forgets the individually redriven offsets that no scan will reach. */
@@ -239,6 +265,7 @@ final class ScanPlanner {
         return inFlight.size();
     }
 
+    /** Starts the scans that are needed. The lookup of a start offset tracks nothing, so a full group does it too. */
     void startScans() {
         long inFlightMax = inFlight.size() + context.scans.available(state.owner());
         int stock = Math.max(1, context.limits.readAhead() / Math.max(1, state.cursors.size()));
@@ -305,7 +332,7 @@ final class ScanPlanner {
         Optional.ofNullable(inFlight.remove(effectId)).ifPresent(scan -> scanning.remove(cursorKeyOf(scan), effectId));
     }
 
-    void onScanned(ShareCommand.Scanned result) {
+    void onScanned(ShareResult.Scanned result) {
         ShareEffect.Scan scan = inFlight.remove(result.effectId());
         if (scan == null) {
             return; // the scan of a deleted group with the same name
@@ -314,6 +341,8 @@ final class ScanPlanner {
         PartitionKey key = cursorKeyOf(scan);
         boolean isCurrent = scanning.remove(key, scan.id());
         StoredCursor cursor = state.cursors.get(key);
+        // During the scan, the group may have been reset, a topic deleted, or the settings changed. The cursor has not
+        // moved for this scan, so discarding the result loses nothing.
         if (!isCurrent
                 || cursor == null
                 || !sourceOf(cursor).equals(scan.partition())
@@ -324,12 +353,13 @@ final class ScanPlanner {
         Set<Long> redriven = new HashSet<>(cursor.getRedrivenOffsetsList());
         long next = track(
                 result.messages().stream()
-                        .filter(it -> !redriven.contains(it.location().deadLetterOffset()))
+                        .filter(it -> !redriven.contains(it.getDeadLetterOffset()))
                         .toList(),
                 isRedrive ? Math.min(result.nextOffset(), cursor.getEndOffset()) : result.nextOffset());
         if (next > cursor.getPosition()) {
             state.write(pruned(cursor.toBuilder().setPosition(next)));
         }
+        // Retention has deleted records that the group never scanned.
         if (!isRedrive && scan.offset() >= 0 && result.logStartOffset() > scan.offset()) {
             state.countFinished(key, Outcome.LOST, Math.min(next, result.logStartOffset()) - scan.offset());
         }
@@ -337,33 +367,27 @@ final class ScanPlanner {
     }
 
     /** Tracks the messages below an offset as far as the limits allow, and returns the next offset to scan. */
-    private long track(List<ShareCommand.ScannedMessage> found, long endOffset) {
+    private long track(List<StoredShareMessage> found, long endOffset) {
         StoredShareMessages.Builder added = StoredShareMessages.newBuilder();
-        long sequence = state.messages.isEmpty() ? 0 : state.messages.lastKey();
+        long sequence = state.lastSequence();
         long next = endOffset;
         int capacity = capacity();
-        for (ShareCommand.ScannedMessage message : found) {
-            MessageLocation location = message.location();
+        for (StoredShareMessage message : found) {
+            MessageLocation location = MessageLocation.of(message);
             if (location.payloadOffset() >= endOffset || added.getMessagesCount() >= capacity) {
                 next = Math.min(endOffset, location.payloadOffset());
                 break;
             }
-            boolean startsNow = location.redriven() || message.timestampMillis() < 0;
-            added.addMessages(StoredShareMessage.newBuilder()
-                    .setSequence(++sequence)
-                    .setTopicId(location.partition().topicId())
-                    .setPartition(location.partition().partition())
-                    .setOffset(location.offset())
-                    .setDeadLetterTopicId(location.deadLetterTopicId())
-                    .setDeadLetterOffset(location.deadLetterOffset())
-                    .setKeyHash(message.keyHash())
-                    .setTimestampMillis(
-                            startsNow ? context.nowMillis : Math.min(context.nowMillis, message.timestampMillis()))
-                    .setSizeBytes(message.sizeBytes()));
+            // A redrive restarts the time to live, or the message would fail again at once. A producer's timestamp in
+            // the future does not extend it.
+            boolean startsNow = location.redriven() || message.getTimestampMillis() < 0;
+            long sinceMillis =
+                    startsNow ? context.nowMillis : Math.min(context.nowMillis, message.getTimestampMillis());
+            added.addMessages(message.toBuilder().setSequence(++sequence).setTimestampMillis(sinceMillis));
         }
         if (added.getMessagesCount() > 0) {
             state.write(ShareGroupState.newRecord().setMessages(added));
-            state.count(Outcome.REDRIVEN, found.get(0).location().redriven() ? added.getMessagesCount() : 0);
+            state.count(Outcome.REDRIVEN, MessageLocation.of(found.get(0)).redriven() ? added.getMessagesCount() : 0);
         }
         return next;
     }

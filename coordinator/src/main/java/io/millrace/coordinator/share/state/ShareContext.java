@@ -1,7 +1,10 @@
 package io.millrace.coordinator.share.state;
 
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
@@ -20,7 +23,7 @@ final class ShareContext {
     final Capacity members = new Capacity("share_members", MEMBERS_MAX);
     final Capacity partitions = new Capacity("share_partitions", PARTITIONS_MAX);
     final Capacity scans = new Capacity("share_scans", ScanPlanner.SCANS_MAX);
-    final List<ShareRecord> records = new ArrayList<>();
+    final List<KeyedRecord<StoredShareRecord>> records = new ArrayList<>();
     final List<StateChange.Completion<ShareReply>> completions = new ArrayList<>();
     final List<Effect> effects = new ArrayList<>();
     Optional<Decision.Deferral> deferral = Optional.empty();
@@ -30,8 +33,12 @@ final class ShareContext {
     /** The sender of the current command. */
     Owner caller = Owner.NONE;
 
+    /** Common to all groups, so that a late result cannot match an effect of a recreated group. */
     long lastEffectId;
+
     long lastWaitId;
+
+    /** Unlike {@link #scans}, it includes the scans of deleted groups, which still occupy the runtime. */
     int scansInFlight;
 
     ShareContext(ShareLimits limits) {
@@ -52,8 +59,9 @@ final class ShareContext {
         return memberKey.split("\n", 2)[0];
     }
 
-    StateChange<ShareRecord, ShareReply> takeChange() {
-        StateChange<ShareRecord, ShareReply> change = new StateChange<>(records, completions, effects);
+    StateChange<KeyedRecord<StoredShareRecord>, ShareReply> takeChange() {
+        StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change =
+                new StateChange<>(records, completions, effects);
         records.clear();
         completions.clear();
         effects.clear();

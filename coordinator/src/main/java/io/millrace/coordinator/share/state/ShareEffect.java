@@ -22,7 +22,7 @@ public sealed interface ShareEffect extends Effect {
     long UNDECIDED = -4;
 
     /**
-     * Reads a partition, and results in {@link ShareCommand.Scanned}.
+     * Reads a partition, and results in {@link ShareResult.Scanned}.
      *
      * @param redrivenTopicId if not 0, the partition holds dead letters, and the group's from this topic are wanted
      * @param unattended whether no authorized request has asked for the messages, so only {@code ttl.ms} needs them
@@ -61,7 +61,7 @@ public sealed interface ShareEffect extends Effect {
 
     record FailedMessage(MessageLocation location, int retryCount, String reason) {}
 
-    /** Copies messages of a topic to its dead-letter topic, and results in {@link ShareCommand.DeadLettersWritten}. */
+    /** Copies messages of a topic to its dead-letter topic, and results in {@link ShareResult.DeadLettersWritten}. */
     record WriteDeadLetters(
             String group,
             long id,

@@ -1,14 +1,24 @@
 package io.millrace.coordinator.share.state;
 
+import static io.millrace.coordinator.share.state.ShareMessages.rejected;
+import static io.millrace.coordinator.share.state.ShareMessages.reply;
+
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareGroup;
+import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.ShareGroupMember;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -45,10 +55,14 @@ final class ShareGroup {
 
     private final ShareContext context;
     private final CircuitBreaker breaker;
-    private final LeaseManager leases;
+    final LeaseManager leases;
     private final ScanPlanner scans;
     final DeadLetterPlanner deadLetters;
+
+    /** What this group has added to each capacity, and must subtract when it is deleted. */
     private final Map<Capacity, Integer> charged = new HashMap<>();
+
+    /** By {@link ShareContext#memberKey}. A lease can outlast the session of its holder. */
     private final NavigableMap<String, Session> members = new TreeMap<>();
     /** The members whose heartbeats wait for start offsets. */
     private final NavigableSet<String> joining = new TreeSet<>();
@@ -77,98 +91,72 @@ final class ShareGroup {
         }
     }
 
-    ShareReply handle(ShareCommand command, LongPredicate isDeleted, int brokerId) {
-        if (command instanceof ShareCommand.Acquire acquire) {
-            acquire.topicIds().forEach(scans::onDemand);
-            return leases.acquire(new ShareCommand.Acquire(
-                    acquire.group(),
-                    context.memberKey(acquire.memberId()),
-                    acquire.topicIds(),
-                    acquire.partitions(),
-                    acquire.messagesMax(),
-                    acquire.bytesMax(),
-                    acquire.sessionId()));
-        } else if (command instanceof ShareCommand.Settle settle) {
-            String member = context.memberKey(settle.memberId());
-            return settle.kafka()
-                    ? leases.settleByPartition(member, settle.actions())
-                    : leases.settle(member, settle.actions());
-        } else if (command instanceof ShareCommand.Heartbeat heartbeat) {
-            return heartbeat(heartbeat, isDeleted);
-        } else if (command instanceof ShareCommand.Describe) {
-            return describe(brokerId);
-        } else if (command instanceof ShareCommand.ListMessages list) {
-            return inspector().list(list.limit());
-        } else if (command instanceof ShareCommand.Export export) {
-            return PortableShareState.export(state, export.afterSequence());
-        } else if (command instanceof ShareCommand.Import imported) {
-            return imported.state().addTo(state, context.limits);
-        } else if (command instanceof ShareCommand.Reset reset) {
-            return reset(reset, isDeleted);
-        } else if (command instanceof ShareCommand.Alter alter) {
-            adoptIfWithoutConsumer();
-            alter(alter);
-            return describe(brokerId);
-        }
-        Optional<ApiError> error = Optional.empty();
-        if (command instanceof ShareCommand.Scanned scanned) {
+    void onResult(ShareResult result) {
+        if (result instanceof ShareResult.Scanned scanned) {
             scans.onScanned(scanned);
-        } else if (command instanceof ShareCommand.Postponed postponed) {
+        } else if (result instanceof ShareResult.Postponed postponed) {
             postponedScans.add(postponed.effectId());
             checkAtMillis = Math.min(checkAtMillis, context.nowMillis + POSTPONE_MILLIS);
-        } else if (command instanceof ShareCommand.DeadLettersWritten written) {
+        } else if (result instanceof ShareResult.DeadLettersWritten written) {
             deadLetters.onWritten(written);
-        } else if (command instanceof ShareCommand.DeadLettersFailed failed) {
+        } else if (result instanceof ShareResult.DeadLettersFailed failed) {
             deadLetters.onFailed(failed);
-        } else if (command instanceof ShareCommand.Leave leave) {
-            members.remove(context.memberKey(leave.memberId()));
-            if (!leave.keepsLeases()) {
-                leases.leave(context.memberKey(leave.memberId()));
-            }
-        } else if (command instanceof ShareCommand.EndSession end) {
-            leases.endSession(context.memberKey(end.memberId()), end);
-        } else if (command instanceof ShareCommand.ResolveDeadLetters resolve) {
-            adoptIfWithoutConsumer();
-            error = isDeleted.test(resolve.deadLetterTopicId()) ? error : scans.resolveDeadLetters(resolve);
-        } else if (command instanceof ShareCommand.RedriveOne redrive) {
-            adoptIfWithoutConsumer();
-            error = scans.redriveOne(redrive.letter(), isDeleted);
         } else {
-            throw new IllegalStateException("unexpected command: " + command);
+            throw new IllegalStateException("unexpected result: " + result);
         }
-        return error.<ShareReply>map(ShareReply.Rejected::new).orElseGet(ShareReply.Done::new);
     }
 
-    private ShareReply heartbeat(ShareCommand.Heartbeat heartbeat, LongPredicate isDeleted) {
-        String memberId = context.memberKey(heartbeat.memberId());
+    ShareReply acquire(ShareCommand.Acquire acquire) {
+        acquire.getTopicIdsList().forEach(scans::onDemand);
+        return leases.acquire(acquire);
+    }
+
+    ShareReply leave(ShareCommand.Leave leave) {
+        String memberId = context.memberKey(leave.getMemberId());
+        members.remove(memberId);
+        if (!leave.getKeepsLeases()) {
+            leases.leave(memberId);
+        }
+        return ShareMessages.DONE;
+    }
+
+    ShareReply resolveDeadLetters(ShareCommand.ResolveDeadLetters resolve, LongPredicate isDeleted) {
+        adoptIfWithoutConsumer();
+        return isDeleted.test(resolve.getDeadLetterTopicId()) ? ShareMessages.DONE : scans.resolveDeadLetters(resolve);
+    }
+
+    ShareReply redriveOne(StoredShareMessage letter, LongPredicate isDeleted) {
+        adoptIfWithoutConsumer();
+        return scans.redriveOne(letter, isDeleted);
+    }
+
+    ShareReply heartbeat(ShareCommand command, LongPredicate isDeleted) {
+        ShareCommand.Heartbeat heartbeat = command.getHeartbeat();
+        String memberId = context.memberKey(heartbeat.getMemberId());
         if (!members.containsKey(memberId) && members.size() >= context.limits.membersMax()) {
-            return new ShareReply.Rejected(new ApiError.GroupFull(state.name, context.limits.membersMax()));
+            return rejected(new ApiError.GroupFull(state.name, context.limits.membersMax()));
         }
         Optional<ApiError> full = context.members.check(state.owner(), members.containsKey(memberId) ? 0 : 1);
         if (full.isPresent()) {
-            return new ShareReply.Rejected(full.get());
+            return rejected(full.get());
         }
-        if (heartbeat.kafkaHost().isEmpty()) {
+        if (!command.getKafka()) {
             useNativeDefaultsIfNew();
         }
         // This comes first, because the cursors of earlier topics remain if a later topic is rejected.
-        recordConsumer(heartbeat.runAs(), !members.containsKey(memberId));
+        recordConsumer(CommonMessages.decode(heartbeat.getRunAs()), !members.containsKey(memberId));
         List<Long> topicIds = new ArrayList<>();
-        for (ShareCommand.SubscribedTopic topic : heartbeat.topics()) {
-            Optional<ApiError> error = isDeleted.test(topic.id()) ? Optional.empty() : scans.subscribe(topic);
+        for (ShareCommand.SubscribedTopic topic : heartbeat.getTopicsList()) {
+            // The sender's metadata can be stale. The cursors of a deleted topic must not return.
+            Optional<ApiError> error = isDeleted.test(topic.getId()) ? Optional.empty() : scans.subscribe(topic);
             if (error.isPresent()) {
-                return new ShareReply.Rejected(error.get());
+                return rejected(error.get());
             }
-            topicIds.add(topic.id());
+            topicIds.add(topic.getId());
         }
-        members.put(
-                memberId,
-                new Session(
-                        heartbeat.clientId(),
-                        heartbeat.kafkaHost().orElse(""),
-                        topicIds,
-                        context.nowMillis + state.settings.sessionMillis()));
-        if (heartbeat.kafkaHost().isEmpty()) {
+        long untilMillis = context.nowMillis + state.settings.sessionMillis();
+        members.put(memberId, new Session(heartbeat.getClientId(), heartbeat.getHost(), topicIds, untilMillis));
+        if (!command.getKafka()) {
             topicIds.forEach(scans::decideStart);
         }
         boolean ready = topicIds.stream().allMatch(scans::hasStartOffsets);
@@ -177,7 +165,13 @@ final class ShareGroup {
             context.deferral =
                     Optional.of(new Decision.Deferral(new JoinKey(state.name, memberId), LeaseManager.WAIT_MILLIS_MAX));
         }
-        return new ShareReply.Joined(ready, state.settings.heartbeatMillis());
+        return joined(ready);
+    }
+
+    private ShareReply joined(boolean ready) {
+        var joined = ShareReply.Joined.newBuilder().setReady(ready);
+        return reply().setJoined(joined.setHeartbeatMillis(state.settings.heartbeatMillis()))
+                .build();
     }
 
     /** Configs from a Kafka admin client must not cost a native group its backlog and its dead letters. */
@@ -210,27 +204,34 @@ final class ShareGroup {
         }
     }
 
-    private void alter(ShareCommand.Alter alter) {
+    ShareReply alter(ShareCommand.Alter alter, int brokerId) {
+        adoptIfWithoutConsumer();
         StoredShareGroup.Builder header = state.header.toBuilder();
-        alter.reset().forEach(header::removeOverrides);
-        state.write(
-                header.clearUnusedSinceMillis().clearLeftByDelete().putAllOverrides(new TreeMap<>(alter.changes())));
+        alter.getResetList().forEach(header::removeOverrides);
+        state.write(header.clearUnusedSinceMillis()
+                .clearLeftByDelete()
+                .putAllOverrides(new TreeMap<>(alter.getChangesMap())));
         if (state.settings.breakerPercent() == 0) {
             breaker.close();
         }
+        return describe(brokerId);
     }
 
-    private ShareReply reset(ShareCommand.Reset reset, LongPredicate isDeleted) {
+    /**
+     * Resets a group without consumers. After a failover, a group looks empty until the next heartbeats arrive, so a
+     * reset has to wait for them.
+     */
+    ShareReply reset(ShareCommand command, LongPredicate isDeleted) {
         if (consumerCount() > 0) {
-            return new ShareReply.Rejected(new ApiError.GroupNotEmpty(state.name, consumerCount()));
+            return rejected(new ApiError.GroupNotEmpty(state.name, consumerCount()));
         } else if (context.nowMillis < rejoinUntilMillis) {
-            return new ShareReply.Rejected(new ApiError.CoordinatorUnavailable(
+            return rejected(new ApiError.CoordinatorUnavailable(
                     "the share group's new coordinator is waiting for its members; retry in a few seconds"));
-        } else if (state.header.getSettingsOnly() && reset.nonce().isEmpty()) {
-            return new ShareReply.Rejected(new ApiError.UnknownGroup(state.name));
+        } else if (state.header.getSettingsOnly() && !command.hasNonce()) {
+            return rejected(new ApiError.UnknownGroup(state.name));
         }
-        ShareReply reply = scans.reset(reset, isDeleted);
-        if (!reset.kafka() && reply instanceof ShareReply.WasReset) {
+        ShareReply reply = scans.reset(command.getReset(), isDeleted);
+        if (!command.getKafka() && reply.hasWasReset()) {
             useNativeDefaultsIfNew();
         }
         adoptIfWithoutConsumer();
@@ -270,6 +271,7 @@ final class ShareGroup {
             state.write(state.header.toBuilder().setHasMembers(hasMembers));
         }
         deadLetters.startWrites();
+        // Before the scans, which depend on the capacity that this event has used or freed.
         chargeOwner();
         scans.startScans();
         charge(context.scans, scans.inFlightCount());
@@ -278,9 +280,8 @@ final class ShareGroup {
             Session session = members.get(memberId);
             if (session == null || session.topicIds().stream().allMatch(scans::hasStartOffsets)) {
                 joining.remove(memberId);
-                context.completions.add(new StateChange.Completion<>(
-                        new JoinKey(state.name, memberId),
-                        new ShareReply.Joined(session != null, state.settings.heartbeatMillis())));
+                context.completions.add(
+                        new StateChange.Completion<>(new JoinKey(state.name, memberId), joined(session != null)));
             }
         }
     }
@@ -328,62 +329,63 @@ final class ShareGroup {
                 state, id -> members.containsKey(id) ? members.get(id).clientId() : "");
     }
 
-    ShareReply.GroupSummary summary() {
-        return new ShareReply.GroupSummary(
-                state.name, members.size(), breaker.isOpen(), state.header.getSettingsOnly());
+    ShareGroupSummary.Builder summary() {
+        return ShareGroupSummary.newBuilder()
+                .setGroup(state.name)
+                .setMembers(members.size())
+                .setPaused(breaker.isOpen());
     }
 
-    private ShareReply describe(int brokerId) {
+    ShareReply describe(int brokerId) {
+        var described = ShareReply.Described.newBuilder()
+                .putAllSettings(state.settings.values())
+                .addAllOverridden(state.header.getOverridesMap().keySet())
+                .setSettingsOnly(state.header.getSettingsOnly())
+                .setPaused(breaker.isOpen())
+                .setCoordinator(brokerId);
+        state.cursors.keySet().stream().map(PartitionKey::topicId).distinct().forEach(described::addTopicIds);
+
         Map<String, Integer> leased = new HashMap<>();
         state.index().leased().forEach(message -> leased.merge(message.delivery.getMemberId(), 1, Integer::sum));
-        List<ShareReply.MemberSummary> summaries = new ArrayList<>();
-        members.forEach((id, session) -> summaries.add(new ShareReply.MemberSummary(
-                ShareContext.memberIdOf(id),
-                session.clientId(),
-                session.host(),
-                session.topicIds(),
-                leased.getOrDefault(id, 0))));
+        members.forEach((id, session) -> described
+                .addMembersBuilder()
+                .setHost(session.host())
+                .addAllTopicIds(session.topicIds())
+                .setMember(ShareGroupMember.newBuilder()
+                        .setMemberId(ShareContext.memberIdOf(id))
+                        .setClientId(session.clientId())
+                        .setLeased(leased.getOrDefault(id, 0))));
+
         Map<PartitionKey, List<TrackedMessage>> tracked =
                 state.messages.values().stream().collect(Collectors.groupingBy(TrackedMessage::partition));
-        List<ShareReply.PartitionProgress> partitions = new ArrayList<>();
-        Map<Long, ShareReply.RedriveProgress> resolved = new TreeMap<>();
         state.cursors.forEach((key, cursor) -> {
             if (cursor.getDeadLetterTopicId() != 0) {
-                resolved.put(cursor.getDeadLetterTopicId(), ShareReply.RedriveProgress.of(cursor));
+                described.putRedrives(cursor.getDeadLetterTopicId(), cursor);
             } else if (cursor.getPosition() != ShareEffect.UNDECIDED) {
-                partitions.add(progress(cursor, tracked.getOrDefault(key, List.of())));
+                described
+                        .addPartitionsBuilder()
+                        .setPartition(CommonMessages.encode(key))
+                        .setScannedOffset(cursor.getPosition())
+                        .setSummary(progress(cursor, tracked.getOrDefault(key, List.of())));
             }
         });
-        return new ShareReply.Described(
-                state.settings.values(),
-                state.header.getOverridesMap().keySet(),
-                state.header.getSettingsOnly(),
-                breaker.isOpen(),
-                summaries,
-                partitions,
-                state.cursors.keySet().stream()
-                        .map(PartitionKey::topicId)
-                        .distinct()
-                        .toList(),
-                resolved,
-                brokerId);
+        return reply().setDescribed(described).build();
     }
 
-    private static ShareReply.PartitionProgress progress(StoredCursor cursor, List<TrackedMessage> tracked) {
-        return new ShareReply.PartitionProgress(
-                ShareGroupState.keyOf(cursor),
-                tracked.stream()
-                        .mapToLong(message -> message.stored.getOffset())
-                        .reduce(cursor.getPosition(), Math::min),
-                cursor.getPosition(),
-                tracked.size(),
-                tracked.stream()
-                        .filter(message -> message.status() == Status.LEASED)
-                        .count(),
-                tracked.stream()
-                        .filter(message -> message.status() == Status.DELAYED)
-                        .count(),
-                cursor.getDeadLettered(),
-                cursor.getLost());
+    private static ShareGroupPartition.Builder progress(StoredCursor cursor, List<TrackedMessage> tracked) {
+        long startOffset =
+                tracked.stream().mapToLong(it -> it.stored.getOffset()).reduce(cursor.getPosition(), Math::min);
+        return ShareGroupPartition.newBuilder()
+                .setPartition(cursor.getPartition())
+                .setStartOffset(Math.max(0, startOffset))
+                .setBacklog(tracked.size())
+                .setLeased(count(tracked, Status.LEASED))
+                .setDelayed(count(tracked, Status.DELAYED))
+                .setDeadLettered(cursor.getDeadLettered())
+                .setLost(cursor.getLost());
+    }
+
+    private static long count(List<TrackedMessage> messages, Status status) {
+        return messages.stream().filter(message -> message.status() == status).count();
     }
 }

@@ -10,6 +10,8 @@ import io.millrace.coordinator.format.StoredShareMessages;
 import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.format.StoredShareReset;
 import io.millrace.coordinator.format.StoredTransition;
+import io.millrace.coordinator.runtime.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
@@ -39,14 +41,41 @@ final class ShareGroupState {
     private static final int RECEIPT_OFFSETS_MAX = 20_000;
 
     final String name;
+
+    /**
+     * How far the group has scanned each partition. Every message below a position is finished or in {@link #messages}.
+     * This holds after a failover too, because the messages and the position of a scan commit together. Only a reset
+     * moves a partition's position back.
+     */
     final NavigableMap<PartitionKey, StoredCursor> cursors = new TreeMap<>();
+
+    /**
+     * The unfinished messages by sequence, which is the order of delivery within a key. A new message has a higher
+     * sequence than all others. Its status changes only as {@link #mayEnter} and {@link #mayFinish} allow.
+     */
     final NavigableMap<Long, TrackedMessage> messages = new TreeMap<>();
+
+    /**
+     * The latest settlements, oldest first. A consumer that has lost a response repeats its settlement, and the lease
+     * is gone by then. Without a receipt it gets LEASE_EXPIRED, which is safe, so old receipts may be dropped.
+     */
     final ArrayDeque<StoredReceipt> receipts = new ArrayDeque<>();
+
+    /** Its write number never falls, and is at least that of every WRITING message. */
     StoredShareGroup header = StoredShareGroup.getDefaultInstance();
+
+    /** Always derived from the overrides in {@link #header}. */
     ShareSettings settings = ShareSettings.DEFAULT;
+
+    /**
+     * Whether the state is incomplete. A delivery could then skip or reorder messages, so the group decides nothing
+     * until it is deleted.
+     */
     boolean damaged;
 
     private final ShareContext context;
+
+    /** The number of offsets in all {@link #receipts}. */
     private int receiptOffsets;
     /** Null during replay, and after a change that requires a new index. */
     private @Nullable MessageIndex index;
@@ -83,12 +112,14 @@ final class ShareGroupState {
             case TOPIC_DELETED -> {
                 long id = record.getTopicDeleted();
                 cursors.values().removeIf(cursor -> cursor.getTopicId() == id || cursor.getDeadLetterTopicId() == id);
+                // Messages that were redriven from a deleted dead-letter topic stay, until a read reports them lost.
                 messages.values().removeIf(message -> message.stored.getTopicId() == id);
                 index = null;
             }
             case RESET -> applyReset(record.getReset());
             case DAMAGED -> damaged = true;
-            default -> throw new IllegalStateException("unexpected record: " + record.getTypeCase());
+            case TOMBSTONE, TYPE_NOT_SET ->
+                throw new IllegalStateException("unexpected record: " + record.getTypeCase());
         }
     }
 
@@ -103,6 +134,11 @@ final class ShareGroupState {
                 new Owner(header.getConsumer(), false), header.getConsumerHost(), header.getConsumerMechanism());
     }
 
+    /** Returns the highest sequence in use, or 0. The sequences of finished messages above it are used again. */
+    long lastSequence() {
+        return messages.isEmpty() ? 0 : messages.lastKey();
+    }
+
     static PartitionKey keyOf(StoredCursor cursor) {
         return new PartitionKey(cursor.getTopicId(), cursor.getPartition());
     }
@@ -115,6 +151,7 @@ final class ShareGroupState {
         }
     }
 
+    /** Ignores unknown sequences, because a truncated log can start after the record that added a message. */
     private void applyTransition(StoredTransition transition) {
         StoredDelivery delivery = transition.getDelivery();
         for (Long sequence : transition.getSequencesList()) {
@@ -154,9 +191,10 @@ final class ShareGroupState {
         }
     }
 
-    List<ShareRecord> snapshot() {
+    /** Returns the state without the receipts. Each record repeats current values, so any prefix is harmless. */
+    List<KeyedRecord<StoredShareRecord>> snapshot() {
         if (damaged) {
-            return List.of(new ShareRecord(name, newRecord().setDamaged(true).build()));
+            return List.of(new KeyedRecord<>(name, newRecord().setDamaged(true).build()));
         }
         List<StoredShareRecord.Builder> records = new ArrayList<>();
         records.add(newRecord().setGroup(header));
@@ -170,7 +208,7 @@ final class ShareGroupState {
             records.add(newRecord().setMessages(chunk));
         }
         return records.stream()
-                .map(record -> new ShareRecord(name, record.build()))
+                .map(record -> new KeyedRecord<>(name, record.build()))
                 .toList();
     }
 
@@ -184,7 +222,7 @@ final class ShareGroupState {
     void write(StoredShareRecord.Builder builder) {
         StoredShareRecord record = builder.build();
         apply(record);
-        context.records.add(new ShareRecord(name, record));
+        context.records.add(new KeyedRecord<>(name, record));
     }
 
     void write(StoredShareGroup.Builder group) {
@@ -199,12 +237,42 @@ final class ShareGroupState {
     void transition(Collection<TrackedMessage> targets, Function<TrackedMessage, StoredDelivery.Builder> next) {
         Map<StoredDelivery, StoredTransition.Builder> byDelivery = new LinkedHashMap<>();
         for (TrackedMessage message : targets) {
+            StoredDelivery delivery = next.apply(message).build();
+            InvariantViolation.check(mayEnter(message, delivery.getStatus()), name, "a message follows its life cycle");
             byDelivery
-                    .computeIfAbsent(next.apply(message).build(), it -> StoredTransition.newBuilder()
-                            .setDelivery(it))
+                    .computeIfAbsent(
+                            delivery, it -> StoredTransition.newBuilder().setDelivery(it))
                     .addSequences(message.sequence());
         }
         byDelivery.values().forEach(transition -> write(newRecord().setTransition(transition)));
+    }
+
+    /**
+     * Lists the legal transitions, which {@link LeaseManager} draws. The callers take their messages from the index, so
+     * only a bug can break these rules, whatever the log contains.
+     */
+    private boolean mayEnter(TrackedMessage message, Status next) {
+        return switch (message.status()) {
+            case AVAILABLE ->
+                next == Status.LEASED
+                        ? index().oldestWithKeyOf(message).equals(message)
+                        : next == Status.DELAYED || next == Status.FAILED;
+            case LEASED -> next != Status.WRITING && next != Status.FINISHED;
+            case DELAYED -> next == Status.AVAILABLE || next == Status.FAILED;
+            case FAILED -> next == Status.WRITING;
+            // A write may have succeeded unnoticed, so its messages must not be delivered or join another write.
+            case WRITING, FINISHED, UNRECOGNIZED -> false;
+        };
+    }
+
+    private static boolean mayFinish(TrackedMessage message, ShareEffect.Outcome outcome) {
+        return switch (outcome) {
+            case ACKNOWLEDGED -> message.status() == Status.LEASED;
+            case DISCARDED -> message.status() == Status.FAILED;
+            case DEAD_LETTERED -> message.status() == Status.WRITING;
+            case LOST -> true;
+            case DELIVERED, RETRIED, REDRIVEN, FILTER_FAILED -> false;
+        };
     }
 
     /** Removes messages for good, and counts them. */
@@ -215,6 +283,7 @@ final class ShareGroupState {
         Map<PartitionKey, Long> counts = new TreeMap<>();
         StoredTransition.Builder transition = StoredTransition.newBuilder().setDelivery(FINISHED);
         for (TrackedMessage message : targets) {
+            InvariantViolation.check(mayFinish(message, outcome), name, "the outcome of a message fits its status");
             counts.merge(message.partition(), 1L, Long::sum);
             transition.addSequences(message.sequence());
         }

@@ -1,14 +1,22 @@
 package io.millrace.coordinator.share.state;
 
+import static io.millrace.coordinator.share.state.ShareMessages.rejected;
+import static io.millrace.coordinator.share.state.ShareMessages.reply;
+
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredShareGroup;
+import io.millrace.coordinator.format.StoredShareRecord;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.protocol.v1.ListShareGroupsResponse;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -17,23 +25,29 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.LongPredicate;
 
 /**
  * The share groups of one partition of {@code __shares} (KIP-932). Pass the log to {@link #replay}, and call
  * {@link #start} before any other method. Not thread-safe, except for {@link #load}.
  */
-public final class ShareStateMachine implements CoordinatorStateMachine<ShareCommand, ShareRecord, ShareReply> {
+public final class ShareStateMachine
+        implements CoordinatorStateMachine<ShareCommand, KeyedRecord<StoredShareRecord>, ShareReply> {
     /** The totals over all groups. */
     public record Load(int tracked, int leased, int pausedGroups) {}
 
+    /** Ordered by name, because a checkpoint continues after the last key that it has written. */
     private final NavigableMap<String, ShareGroup> groups = new TreeMap<>();
+
     private final ShareContext context;
     private final int brokerId;
     /** The wall clock minus the monotonic clock at the start. Later jumps of the wall clock have no effect. */
     private long wallOffsetMillis;
 
+    /** Tests a topic id. A topic that is newer than this broker's metadata does not count as deleted. */
     private LongPredicate isDeleted = topicId -> false;
+
     private volatile Load load = new Load(0, 0, 0);
 
     public ShareStateMachine(ShareLimits limits, int brokerId) {
@@ -41,11 +55,11 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         this.brokerId = brokerId;
     }
 
-    public void replay(ShareRecord record) {
+    public void replay(KeyedRecord<StoredShareRecord> record) {
         if (record.value().hasTombstone()) {
-            groups.remove(record.group());
+            groups.remove(record.key());
         } else {
-            groups.computeIfAbsent(record.group(), name -> new ShareGroup(name, context))
+            groups.computeIfAbsent(record.key(), name -> new ShareGroup(name, context))
                     .state
                     .apply(record.value());
         }
@@ -69,12 +83,13 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     }
 
     @Override
-    public Decision<ShareRecord, ShareReply> handle(ShareCommand command, long nowMillis) {
+    public Decision<KeyedRecord<StoredShareRecord>, ShareReply> handle(ShareCommand command, long nowMillis) {
         return handle(command, Owner.NONE, nowMillis);
     }
 
     @Override
-    public Decision<ShareRecord, ShareReply> handle(ShareCommand command, Owner caller, long nowMillis) {
+    public Decision<KeyedRecord<StoredShareRecord>, ShareReply> handle(
+            ShareCommand command, Owner caller, long nowMillis) {
         context.caller = caller;
         context.nowMillis = nowMillis + wallOffsetMillis;
         context.deferral = Optional.empty();
@@ -83,58 +98,77 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     }
 
     private ShareReply dispatch(ShareCommand command) {
-        if (command instanceof ShareCommand.ListGroups) {
-            return new ShareReply.Listed(
-                    groups.values().stream().map(ShareGroup::summary).toList());
-        } else if (command instanceof ShareCommand.TraceMessage trace) {
-            return new ShareReply.Traced(groups.values().stream()
-                    .flatMap(group -> group.inspector().trace(trace.partition(), trace.offset()).stream())
-                    .toList());
-        } else if (command instanceof ShareCommand.Scanned || command instanceof ShareCommand.Postponed) {
-            context.scansInFlight--;
-        } else if (command instanceof ShareCommand.Alter alter) {
-            Optional<ApiError> error = ShareSettings.validate(alter.changes(), alter.reset());
-            if (error.isPresent()) {
-                return new ShareReply.Rejected(error.get());
-            }
-        }
-        ShareGroup group = groups.get(command.group());
-        if (group == null) {
-            return create(command);
-        } else if (command instanceof ShareCommand.Delete delete) {
-            return delete.keepsKafkaConfigs() ? deleteExceptKafkaConfigs(group) : delete(group);
-        } else if (group.state.damaged) {
-            return new ShareReply.Rejected(new ApiError.CoordinatorUnavailable(
-                    "the stored state of the share group is damaged; delete it with `millrace queue delete`"));
-        }
-        group.expire();
-        ShareReply reply = group.handle(command, isDeleted, brokerId);
-        group.advance();
-        return reply;
+        return switch (command.getTypeCase()) {
+            case HEARTBEAT -> decide(command, group -> group.heartbeat(command, isDeleted));
+            case LEAVE -> decide(command, group -> group.leave(command.getLeave()));
+            case END_SESSION -> decide(command, group -> group.leases.endSession(command.getEndSession()));
+            case ACQUIRE -> decide(command, group -> group.acquire(command.getAcquire()));
+            case SETTLE -> decide(command, group -> group.leases.settle(command));
+            case ALTER -> alter(command);
+            case DESCRIBE -> decide(command, group -> group.describe(brokerId));
+            case DELETE -> withGroup(command, command.getKafka() ? this::deleteExceptKafkaConfigs : this::delete);
+            case RESET -> decide(command, group -> group.reset(command, isDeleted));
+            case LIST_GROUPS -> list(command);
+            case TRACE_MESSAGE -> trace(command.getTraceMessage());
+            case LIST_MESSAGES -> decide(command, group -> group.inspector().list(command.getListMessages()));
+            case RESOLVE_DEAD_LETTERS ->
+                decide(command, group -> group.resolveDeadLetters(command.getResolveDeadLetters(), isDeleted));
+            case REDRIVE_ONE -> decide(command, group -> group.redriveOne(command.getRedriveOne(), isDeleted));
+            case EXPORT_STATE -> decide(command, group -> ShareBackups.export(group.state, command.getExportState()));
+            case IMPORT_STATE ->
+                decide(command, group -> ShareBackups.restore(group.state, command.getImportState(), context.limits));
+            case TYPE_NOT_SET -> ShareMessages.UNKNOWN;
+        };
     }
 
-    private ShareReply create(ShareCommand command) {
-        String name = command.group();
-        String nonce = command instanceof ShareCommand.Heartbeat heartbeat
-                ? heartbeat.nonce()
-                : command instanceof ShareCommand.Alter alter ? alter.nonce() : null;
-        StoredShareGroup.Builder header = StoredShareGroup.newBuilder();
-        if (command instanceof ShareCommand.Import imported) {
-            nonce = imported.nonce();
-            header.putAllOverrides(new TreeMap<>(imported.state().settings()));
-        } else if (command instanceof ShareCommand.Reset reset) {
-            nonce = reset.nonce().orElse(null);
-            header.putAllOverrides(reset.kafka() ? ShareSettings.KAFKA : Map.of());
-        }
-        if (command instanceof ShareCommand.Alter alter && alter.kafka()) {
-            nonce = alter.changes().isEmpty() ? null : nonce;
-            header.putAllOverrides(ShareSettings.KAFKA).setSettingsOnly(true);
-        } else if (command instanceof ShareCommand.Heartbeat join
-                && join.kafkaHost().isPresent()) {
-            header.putAllOverrides(ShareSettings.KAFKA);
-        }
-        if (nonce == null || name.isEmpty()) {
-            return new ShareReply.Rejected(new ApiError.UnknownGroup(name));
+    /** Runs a command on its group, unless that is damaged. */
+    private ShareReply decide(ShareCommand command, Function<ShareGroup, ShareReply> decision) {
+        return withGroup(command, group -> {
+            if (group.state.damaged) {
+                return rejected(new ApiError.CoordinatorUnavailable(
+                        "the stored state of the share group is damaged; delete it with `millrace queue delete`"));
+            }
+            group.expire(); // the runtime's timer can be late, and the command must not see leases that are over
+            ShareReply reply = decision.apply(group);
+            group.advance();
+            return reply;
+        });
+    }
+
+    private ShareReply withGroup(ShareCommand command, Function<ShareGroup, ShareReply> action) {
+        ShareGroup group = groups.get(command.getGroup());
+        return group == null ? create(command, action) : action.apply(group);
+    }
+
+    /** Validates first, so that invalid settings create no group. */
+    private ShareReply alter(ShareCommand command) {
+        ShareCommand.Alter alter = command.getAlter();
+        return ShareSettings.validate(alter.getChangesMap(), alter.getResetList())
+                .map(ShareMessages::rejected)
+                .orElseGet(() -> decide(command, group -> group.alter(alter, brokerId)));
+    }
+
+    private ShareReply list(ShareCommand command) {
+        var listed = ListShareGroupsResponse.newBuilder();
+        groups.values().stream()
+                .filter(group -> !(command.getKafka() && group.state.header.getSettingsOnly()))
+                .forEach(group -> listed.addGroups(group.summary()));
+        return reply().setListed(listed).build();
+    }
+
+    private ShareReply trace(ShareCommand.TraceMessage query) {
+        var traced = ShareReply.Traced.newBuilder();
+        groups.values().forEach(group -> group.inspector().trace(query).ifPresent(traced::addGroups));
+        return reply().setTraced(traced).build();
+    }
+
+    /** Creates the group if the command allows that, and then runs the action on it. */
+    private ShareReply create(ShareCommand command, Function<ShareGroup, ShareReply> action) {
+        String name = command.getGroup();
+        boolean settingsOnly = command.getKafka() && command.hasAlter();
+        boolean hasNothingToStore = settingsOnly && command.getAlter().getChangesCount() == 0;
+        if (!command.hasNonce() || hasNothingToStore || name.isEmpty()) {
+            return rejected(new ApiError.UnknownGroup(name));
         }
         if (context.groups.available(context.caller) <= 0) {
             evictSettings();
@@ -142,13 +176,18 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         Optional<ApiError> full =
                 context.groups.check(context.caller, 1, new ApiError.TooManyGroups(name, context.limits.groupsMax()));
         if (full.isPresent()) {
-            return new ShareReply.Rejected(full.get());
+            return rejected(full.get());
         }
         ShareGroup group = new ShareGroup(name, context);
         groups.put(name, group);
-        header.setOwner(context.caller.principal()).setOwnerExempt(context.caller.exempt());
-        group.state.write(header.setWriter("share/" + nonce + "/" + context.nowMillis));
-        return dispatch(command);
+        group.state.write(StoredShareGroup.newBuilder()
+                .putAllOverrides(command.getKafka() ? ShareSettings.KAFKA : Map.of())
+                .putAllOverrides(new TreeMap<>(command.getImportState().getSettingsMap()))
+                .setSettingsOnly(settingsOnly)
+                .setOwner(context.caller.principal())
+                .setOwnerExempt(context.caller.exempt())
+                .setWriter("share/" + command.getNonce() + "/" + context.nowMillis));
+        return action.apply(group);
     }
 
     /** Deletes the caller's oldest leftover configs, if that frees enough capacity for a new group. */
@@ -168,10 +207,11 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
         return fits;
     }
 
+    /** Keeps the writer together with its write number, so later dead letters are not taken for duplicates. */
     private ShareReply deleteExceptKafkaConfigs(ShareGroup group) {
         ShareReply reply = delete(group);
         StoredShareGroup header = group.state.header;
-        if (reply instanceof ShareReply.Done
+        if (reply.hasDone()
                 && !group.state.damaged
                 && group.state.settings.kafkaDefaults()
                 && !header.getOverridesMap().equals(ShareSettings.KAFKA)) {
@@ -189,18 +229,19 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
 
     private ShareReply delete(ShareGroup group) {
         if (!group.state.damaged && group.consumerCount() > 0) {
-            return new ShareReply.Rejected(new ApiError.GroupNotEmpty(group.state.name, group.consumerCount()));
+            return rejected(new ApiError.GroupNotEmpty(group.state.name, group.consumerCount()));
         }
-        ShareRecord tombstone = new ShareRecord(
+        var tombstone = new KeyedRecord<>(
                 group.state.name, ShareGroupState.newRecord().setTombstone(true).build());
         group.releaseCapacities();
         replay(tombstone);
         context.records.add(tombstone);
-        return new ShareReply.Done();
+        return ShareMessages.DONE;
     }
 
     @Override
-    public StateChange<ShareRecord, ShareReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
+    public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> metadataChanged(
+            ClusterMetadata metadata, long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
         isDeleted = metadata.deletedTopicIds();
         for (ShareGroup group : groups.values()) {
@@ -208,6 +249,22 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
                 group.removeDeletedTopics(isDeleted);
                 group.advance();
             }
+        }
+        return takeChange();
+    }
+
+    @Override
+    public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> effectEnded(Effect.Result ended, long nowMillis) {
+        context.nowMillis = nowMillis + wallOffsetMillis;
+        ShareResult result = (ShareResult) ended;
+        if (result instanceof ShareResult.Scanned || result instanceof ShareResult.Postponed) {
+            context.scansInFlight--; // also for a group that was deleted during the scan
+        }
+        ShareGroup group = groups.get(result.group());
+        if (group != null && !group.state.damaged) {
+            group.expire();
+            group.onResult(result);
+            group.advance();
         }
         return takeChange();
     }
@@ -222,7 +279,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     }
 
     @Override
-    public StateChange<ShareRecord, ShareReply> expire(long nowMillis) {
+    public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> expire(long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
         for (ShareGroup group : List.copyOf(groups.values())) {
             if (group.nextDeadlineMillis() <= context.nowMillis) {
@@ -246,7 +303,7 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     }
 
     @Override
-    public StateChange<ShareRecord, ShareReply> skip(Effect effect, int index, long nowMillis) {
+    public StateChange<KeyedRecord<StoredShareRecord>, ShareReply> skip(Effect effect, int index, long nowMillis) {
         context.nowMillis = nowMillis + wallOffsetMillis;
         ShareEffect.WriteDeadLetters write = (ShareEffect.WriteDeadLetters) effect;
         ShareGroup group = Objects.requireNonNull(groups.get(write.group()));
@@ -261,12 +318,12 @@ public final class ShareStateMachine implements CoordinatorStateMachine<ShareCom
     }
 
     @Override
-    public List<ShareRecord> snapshot(String key) {
+    public List<KeyedRecord<StoredShareRecord>> snapshot(String key) {
         ShareGroup group = groups.get(key);
         return group == null ? List.of() : group.state.snapshot();
     }
 
-    private StateChange<ShareRecord, ShareReply> takeChange() {
+    private StateChange<KeyedRecord<StoredShareRecord>, ShareReply> takeChange() {
         int leased = 0;
         int paused = 0;
         for (ShareGroup group : groups.values()) {

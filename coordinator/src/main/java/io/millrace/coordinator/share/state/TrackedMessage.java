@@ -38,8 +38,7 @@ final class TrackedMessage implements Comparable<TrackedMessage> {
     }
 
     MessageLocation location() {
-        return new MessageLocation(
-                partition(), stored.getOffset(), stored.getDeadLetterTopicId(), stored.getDeadLetterOffset());
+        return MessageLocation.of(stored);
     }
 
     /** Returns a new delivery state that keeps only the count. */

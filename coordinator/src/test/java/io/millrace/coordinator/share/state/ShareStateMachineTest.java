@@ -1,18 +1,37 @@
 package io.millrace.coordinator.share.state;
 
+import static io.millrace.coordinator.share.state.ShareMessages.command;
+import static io.millrace.coordinator.share.state.ShareMessages.rejected;
+import static io.millrace.coordinator.share.state.ShareMessages.reply;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.ShareCommand;
+import io.millrace.coordinator.format.ShareCommand.Action;
+import io.millrace.coordinator.format.SharePortableState;
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDelivery;
+import io.millrace.coordinator.format.StoredDelivery.Status;
+import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.format.StoredShareRecord;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
-import io.millrace.coordinator.share.state.ShareCommand.Action;
+import io.millrace.coordinator.share.ShareCoordinator;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.ShareGroupPartition;
+import io.millrace.protocol.v1.ShareGroupSummary;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -30,9 +49,9 @@ class ShareStateMachineTest {
     private static final PartitionKey PARTITION = new PartitionKey(5, 0);
     private static final long DEAD_LETTER_TOPIC = 6;
 
-    private final List<ShareCommand.ScannedMessage> topic = new ArrayList<>();
+    private final List<StoredShareMessage> topic = new ArrayList<>();
     private final List<ShareEffect.FailedMessage> deadLetters = new ArrayList<>();
-    private final List<ShareRecord> log = new ArrayList<>();
+    private final List<KeyedRecord<StoredShareRecord>> log = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
     private final List<StateChange.Completion<ShareReply>> completions = new ArrayList<>();
     private ShareStateMachine machine = new ShareStateMachine(ShareLimits.DEFAULT, 1);
@@ -47,23 +66,22 @@ class ShareStateMachineTest {
     @Test
     void partlyRejectedHeartbeatRecordsItsConsumer() {
         RunAs eve = new RunAs(new Owner("User:eve", false), "127.0.0.1", "password");
-        var topics = List.of(
-                new ShareCommand.SubscribedTopic("t", 5, 1), new ShareCommand.SubscribedTopic("huge", 7, 100_000));
+        var topics =
+                List.of(ShareCommands.subscribedTopic("t", 5, 1), ShareCommands.subscribedTopic("huge", 7, 100_000));
 
-        var decision = machine.handle(
-                new ShareCommand.Heartbeat("g", "a", "", topics, "n", eve, Optional.empty()), eve.owner(), now);
+        var decision =
+                machine.handle(ShareCommands.heartbeat("g", "a", topics, eve).build(), eve.owner(), now);
 
-        assertThat(decision.reply()).isInstanceOf(ShareReply.Rejected.class);
+        assertThat(decision.reply()).matches(ShareReply::hasRejected);
         assertThat(decision.change().effects()).extracting(Effect::tenant).containsExactly("User:eve");
     }
 
     @Test
     void restoredGroupRunsAsThePrincipalThatAltersIt() {
-        var cursor = new PortableShareState.Cursor(PARTITION, 0, 0, 0, 0, 0, List.of());
-        send(new ShareCommand.Import("g", new PortableShareState(Map.of(), List.of(cursor), List.of()), "n"));
+        restore(0, List.of());
         caller = new Owner("User:eve", false);
 
-        send(new ShareCommand.Alter("g", Map.of("ttl.ms", "1"), List.of(), "n"));
+        send(ShareCommands.alter("g", Map.of("ttl.ms", "1")));
 
         assertThat(effects).extracting(Effect::tenant).containsExactly("User:eve");
     }
@@ -71,14 +89,14 @@ class ShareStateMachineTest {
     @Test
     void onlyAGroupWithoutPositionsExpiresAndAFailoverKeepsItsAge() {
         join(Map.of());
-        send(new ShareCommand.Alter("unused", Map.of(), List.of(), "n"));
+        send(ShareCommands.alter("unused", Map.of()));
         advance(ShareGroup.UNUSED_MILLIS_MAX - 5_000);
         failOver();
-        assertThat(send(new ShareCommand.Describe("unused"))).isInstanceOf(ShareReply.Described.class);
+        assertThat(send(ShareCommands.describe("unused"))).matches(ShareReply::hasDescribed);
         advance(5_000);
-        assertThat(send(new ShareCommand.Describe("unused"))).isInstanceOf(ShareReply.Rejected.class);
+        assertThat(send(ShareCommands.describe("unused"))).matches(ShareReply::hasRejected);
         advance(ShareGroup.UNUSED_MILLIS_MAX);
-        assertThat(send(new ShareCommand.Describe("g"))).isInstanceOf(ShareReply.Described.class);
+        assertThat(send(ShareCommands.describe("g"))).matches(ShareReply::hasDescribed);
         assertThat(machine.capacities().get(0).used()).isOne();
     }
 
@@ -92,7 +110,7 @@ class ShareStateMachineTest {
         assertThat(machine.load().tracked()).isEqualTo(100_000);
         failOver();
         caller = new Owner("User:eve", false);
-        send(new ShareCommand.Leave("g", "a"));
+        send(ShareCommands.leave("g", "a"));
         assertThat(settle("a", Action.REJECT, 0)).isFalse();
         caller = bob;
         assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
@@ -116,20 +134,19 @@ class ShareStateMachineTest {
 
     @Test
     void failingDeadLetterTopicDoesNotStopTheQueue() {
-        stallFirstDeadLetter(30_001, ShareCommand.FailureScope.TARGET);
+        stallFirstDeadLetter(30_001, ShareResult.FailureScope.TARGET);
         for (int i = 0; i < 30; i++) {
             List<Long> offsets = acquire("a", 1_000);
             assertThat(offsets).hasSize(1_000);
-            send(new ShareCommand.Settle(
-                    "g", "a", List.of(new ShareCommand.LeaseAction(PARTITION, offsets, Action.REJECT))));
+            send(ShareCommands.settle("g", "a", ShareCommands.leaseAction(PARTITION, offsets, Action.REJECT)));
         }
         assertThat(deadLetters).isEmpty();
-        assertThat(progress().tracked()).isEqualTo(30_001);
+        assertThat(progress().getSummary().getBacklog()).isEqualTo(30_001);
     }
 
     @Test
     void unwritableDeadLetterBlocksOnlyItselfAndStaysSkipped() {
-        stallFirstDeadLetter(2, ShareCommand.FailureScope.RECORD);
+        stallFirstDeadLetter(2, ShareResult.FailureScope.RECORD);
         acquire("a", 1);
         settle("a", Action.REJECT, 1);
         assertThat(deadLetters).extracting(letter -> letter.location().offset()).containsExactly(1L);
@@ -137,16 +154,16 @@ class ShareStateMachineTest {
         collect(machine.skip(stalled.get(0), 0, now));
         failOver();
         assertThat(machine.isPending(stalled.get(0), 0)).isFalse();
-        assertThat(progress()).isEqualTo(new ShareReply.PartitionProgress(PARTITION, 2, 2, 0, 0, 0, 1, 1));
+        assertThat(progress()).isEqualTo(finishedAt(2, 1, 1));
     }
 
-    private void stallFirstDeadLetter(int messages, ShareCommand.FailureScope scope) {
+    private void stallFirstDeadLetter(int messages, ShareResult.FailureScope scope) {
         unwritable = 0;
         produce(0, messages);
         join(Map.of());
         acquire("a", 1);
         settle("a", Action.REJECT, 0);
-        send(new ShareCommand.DeadLettersFailed("g", stalled.get(0).id(), scope));
+        send(new ShareResult.DeadLettersFailed("g", stalled.get(0).id(), scope));
     }
 
     @Test
@@ -166,7 +183,7 @@ class ShareStateMachineTest {
         assertThat(deadLetters)
                 .extracting(ShareEffect.FailedMessage::retryCount)
                 .containsExactly(3);
-        assertThat(progress()).isEqualTo(new ShareReply.PartitionProgress(PARTITION, 1, 1, 0, 0, 0, 1, 0));
+        assertThat(progress()).isEqualTo(finishedAt(1, 1, 0));
         assertThat(ShareSettings.DEFAULT.backoffAfter(1_000)).isEqualTo(30_000);
     }
 
@@ -192,15 +209,14 @@ class ShareStateMachineTest {
         join(Map.of("max.retries", "1"));
         acquire("a", 1);
         assertThat(acquire("b", 1)).isEmpty();
-        assertThat(send(new ShareCommand.Delete("g")))
-                .isEqualTo(new ShareReply.Rejected(new ApiError.GroupNotEmpty("g", 1)));
+        assertThat(send(ShareCommands.delete("g"))).isEqualTo(rejected(new ApiError.GroupNotEmpty("g", 1)));
         completions.clear();
-        send(new ShareCommand.Leave("g", "a"));
+        send(ShareCommands.leave("g", "a"));
         assertThat(completions).isNotEmpty();
         assertThat(acquire("b", 1)).containsExactly(0L);
         settle("b", Action.RELEASE, 0);
         assertThat(deadLetters).isEmpty();
-        send(new ShareCommand.Delete("g"));
+        send(ShareCommands.delete("g"));
         failOver();
         assertThat(machine.keyAfter("")).isEmpty();
     }
@@ -244,7 +260,7 @@ class ShareStateMachineTest {
         logStart = 8;
         assertThat(settle("a", Action.ACKNOWLEDGE, 0)).isTrue();
         assertThat(acquire("a", 1)).containsExactly(8L);
-        assertThat(progress().lost()).isEqualTo(7);
+        assertThat(progress().getSummary().getLost()).isEqualTo(7);
     }
 
     @Test
@@ -252,18 +268,18 @@ class ShareStateMachineTest {
         produce(1, 3);
         join(Map.of("ordering", "key"));
         settle("a", Action.REJECT, acquire("a", 1).get(0));
-        send(new ShareCommand.ResolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, false));
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 1, false));
         settle("a", Action.REJECT, acquire("a", 1).get(0));
         acquire("a", 1);
         for (int i = 0; i < 2; i++) {
-            send(new ShareCommand.ResolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 2, true));
+            send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, 2, true));
             failOver();
         }
         assertThat(acquire("b", 5)).isEmpty();
         settle("a", Action.ACKNOWLEDGE, 2);
         assertThat(acquire("b", 5)).containsExactly(1L);
         settle("b", Action.ACKNOWLEDGE, 1);
-        assertThat(progress().tracked()).isZero();
+        assertThat(progress().getSummary().getBacklog()).isZero();
     }
 
     @Test
@@ -272,7 +288,9 @@ class ShareStateMachineTest {
         join(Map.of("auto.offset.reset", "latest"));
         assertThat(completions)
                 .extracting(StateChange.Completion::reply)
-                .containsExactly(new ShareReply.Joined(true, 5_000));
+                .containsExactly(reply().setJoined(
+                                ShareReply.Joined.newBuilder().setReady(true).setHeartbeatMillis(5_000))
+                        .build());
         produce(0, 1);
         assertThat(acquire("a", 5)).containsExactly(2L);
         collect(machine.metadataChanged(
@@ -281,15 +299,14 @@ class ShareStateMachineTest {
                 now));
         join(Map.of());
         failOver();
-        assertThat(((ShareReply.Described) send(new ShareCommand.Describe("g"))).partitions())
-                .isEmpty();
+        assertThat(describe("g").getPartitionsList()).isEmpty();
         assertThat(machine.load().tracked()).isZero();
     }
 
     @Test
     void unreadablePartitionDoesNotHoldUpTheOthers() {
         produce(0, 2);
-        topic.add(new ShareCommand.ScannedMessage(new MessageLocation(new PartitionKey(5, 1), 2), 0, now, 1));
+        topic.add(ShareCommands.scannedMessage(new MessageLocation(new PartitionKey(5, 1), 2), 0, now, 1));
         join(Map.of());
         settle("a", Action.UNREADABLE, acquire("a", 1).get(0));
         assertThat(acquire("a", 5)).containsExactly(2L);
@@ -300,7 +317,7 @@ class ShareStateMachineTest {
     void invalidSettingsCreateNoGroup() {
         for (var bad : List.of(
                 Map.of("lease", "1"), Map.of("lease.ms", "99"), Map.of("ttl.ms", "1h"), Map.of("ordering", ""))) {
-            assertThat(send(new ShareCommand.Alter("g", bad, List.of(), "n"))).isInstanceOf(ShareReply.Rejected.class);
+            assertThat(send(ShareCommands.alter("g", bad))).matches(ShareReply::hasRejected);
         }
         assertThat(log).isEmpty();
     }
@@ -308,22 +325,24 @@ class ShareStateMachineTest {
     @Test
     void damagedGroupRejectsRequestsUntilItIsDeleted() {
         join(Map.of());
-        log.add(new ShareRecord(
+        log.add(new KeyedRecord<>(
                 "g", StoredShareRecord.newBuilder().setDamaged(true).build()));
         failOver();
-        assertThat(send(new ShareCommand.Describe("g"))).isInstanceOf(ShareReply.Rejected.class);
-        send(new ShareCommand.Delete("g"));
+        assertThat(send(ShareCommands.describe("g"))).matches(ShareReply::hasRejected);
+        send(ShareCommands.delete("g"));
         join(Map.of());
-        assertThat(progress().startOffset()).isZero();
+        assertThat(progress()).isEqualTo(finishedAt(0, 0, 0));
     }
 
     @Test
     void twoStreamsOfOneMemberWaitIndependently() {
         join(Map.of());
-        var request = new ShareCommand.Acquire("g", "a", Set.of(5L), Set.of(), 1, 1_000);
+        var request = ShareCommands.acquire("g", "a", 5, 1, 0);
         send(request);
-        Object first = machine.handle(request, now).deferral().orElseThrow().waitKey();
-        Object second = machine.handle(request, now).deferral().orElseThrow().waitKey();
+        Object first =
+                machine.handle(request.build(), now).deferral().orElseThrow().waitKey();
+        Object second =
+                machine.handle(request.build(), now).deferral().orElseThrow().waitKey();
         assertThat(first).isNotEqualTo(second);
         produce(0, 1);
         progress();
@@ -332,7 +351,7 @@ class ShareStateMachineTest {
 
     @Test
     void kafkaGroupBoundsItsLeasesAndDiscardsAfterFiveDeliveries() {
-        send(new ShareCommand.Alter("g", Map.of("partition.max.leases", "1"), List.of(), "n", true));
+        send(ShareCommands.alter("g", Map.of("partition.max.leases", "1")).setKafka(true));
         produce(0, 1);
         joinWithKafka("g");
         join(Map.of());
@@ -352,9 +371,9 @@ class ShareStateMachineTest {
         produce(1, 1);
         join(Map.of("ordering", "key"));
         acquire("a", 1);
-        send(new ShareCommand.EndSession("g", "a", 0, true));
-        assertThat(progress().leased()).isOne();
-        send(new ShareCommand.EndSession("g", "a", 0, false));
+        send(ShareCommands.endSession("g", "a", 0, true));
+        assertThat(progress().getSummary().getLeased()).isOne();
+        send(ShareCommands.endSession("g", "a", 0, false));
         assertThat(acquire("b", 1)).containsExactly(0L);
     }
 
@@ -363,12 +382,12 @@ class ShareStateMachineTest {
         for (int i = 0; i < ShareLimits.DEFAULT.groupsMax(); i++) {
             configureForKafka("k" + i);
         }
-        assertThat(configureForKafka("new")).isInstanceOf(ShareReply.Rejected.class);
+        assertThat(configureForKafka("new")).matches(ShareReply::hasRejected);
         for (String group : List.of("k1", "k2", "k3")) {
             now++;
             joinWithKafka(group);
-            send(new ShareCommand.Leave(group, "a"));
-            send(new ShareCommand.Delete(group, true));
+            send(ShareCommands.leave(group, "a"));
+            send(ShareCommands.delete(group).setKafka(true));
         }
         configureForKafka("k1");
         failOver();
@@ -383,22 +402,22 @@ class ShareStateMachineTest {
         caller = new Owner("User:bob", false);
         configureForKafka("old");
         joinWithKafka("old");
-        send(new ShareCommand.Leave("old", "a"));
-        send(new ShareCommand.Delete("old", true));
+        send(ShareCommands.leave("old", "a"));
+        send(ShareCommands.delete("old").setKafka(true));
         machine.capacities().get(0).add(caller, ShareLimits.DEFAULT.groupsMax());
-        assertThat(configureForKafka("new")).isInstanceOf(ShareReply.Rejected.class);
+        assertThat(configureForKafka("new")).matches(ShareReply::hasRejected);
         assertThat(groupNames()).containsExactly("old");
     }
 
     @Test
     void firstUseDecidesTheDefaultsOfAGroupWithKafkaConfigs() {
         List.of("g", "reset", "kafka").forEach(this::configureForKafka);
-        var starts = List.of(new ShareCommand.StartOffsets(new ShareCommand.SubscribedTopic("t", 5, 1), Map.of(0, 0L)));
+        var starts = List.of(ShareCommands.startOffsets(ShareCommands.subscribedTopic("t", 5, 1), Map.of(0, 0L)));
         join(Map.of());
-        send(new ShareCommand.Reset("reset", starts, List.of(), Optional.of("n"), false));
-        send(new ShareCommand.Reset("kafka", starts, List.of(), Optional.of("n"), true));
+        send(ShareCommands.reset("reset", starts, List.of()).setNonce("n"));
+        send(ShareCommands.reset("kafka", starts, List.of()).setNonce("n").setKafka(true));
         assertThat(List.of("g", "reset", "kafka"))
-                .map(name -> ((ShareReply.Described) send(new ShareCommand.Describe(name))).overridden())
+                .map(name -> Set.copyOf(describe(name).getOverriddenList()))
                 .containsExactly(Set.of("lease.ms"), Set.of("lease.ms"), Set.of("lease.ms", "defaults"));
     }
 
@@ -410,10 +429,13 @@ class ShareStateMachineTest {
             joinWithKafka("g");
         }
         produce(0, 3);
-        var cursor = new PortableShareState.Cursor(PARTITION, 0, 2, 0, 0, 0, List.of());
-        var failed = new PortableShareState.Unfinished(
-                new MessageLocation(PARTITION, 0), 0, now, 1, 1, 0, Optional.of("bad"));
-        send(new ShareCommand.Import("g", new PortableShareState(Map.of(), List.of(cursor), List.of(failed)), "n"));
+        var failed = ShareCommands.scannedMessage(new MessageLocation(PARTITION, 0), 0, now, 1).toBuilder()
+                .setDelivery(StoredDelivery.newBuilder()
+                        .setStatus(Status.FAILED)
+                        .setCount(1)
+                        .setReason("bad"));
+
+        restore(2, List.of(failed.build()));
         assertThat(deadLetters).hasSize(1);
         assertThat(acquire("a", 9)).containsExactly(2L);
     }
@@ -423,10 +445,10 @@ class ShareStateMachineTest {
         produce(0, 2);
         join(Map.of());
         acquire("a", 1);
-        send(new ShareCommand.Acquire("g", "a", Set.of(5L), Set.of(), 1, 1_000, 7));
+        send(ShareCommands.acquire("g", "a", 5, 1, 7));
         settle("a", Action.RENEW, 1);
         failOver();
-        send(new ShareCommand.EndSession("g", "a", 7, false));
+        send(ShareCommands.endSession("g", "a", 7, false));
         assertThat(acquire("b", 9)).containsExactly(1L);
     }
 
@@ -435,12 +457,12 @@ class ShareStateMachineTest {
         join(Map.of());
         failOver();
         failOver();
-        assertThat(reset(1, Map.of(0, 0L)))
-                .isInstanceOfSatisfying(ShareReply.Rejected.class, it -> assertThat(it.error())
-                        .isInstanceOf(ApiError.CoordinatorUnavailable.class));
+        ShareReply early = reset(1, Map.of(0, 0L));
+        assertThat(early).matches(ShareReply::hasRejected);
+        assertThat(CommonMessages.decode(early.getRejected())).isInstanceOf(ApiError.CoordinatorUnavailable.class);
         advance(15_000);
         failOver();
-        assertThat(reset(1, Map.of(0, 0L))).isInstanceOf(ShareReply.WasReset.class);
+        assertThat(reset(1, Map.of(0, 0L))).matches(ShareReply::hasWasReset);
     }
 
     @Test
@@ -450,7 +472,7 @@ class ShareStateMachineTest {
         acquire("a", 2);
         failOver();
         advance(15_000);
-        assertThat(reset(1, Map.of(0, 0L))).isInstanceOf(ShareReply.Rejected.class);
+        assertThat(reset(1, Map.of(0, 0L))).matches(ShareReply::hasRejected);
         settle("a", Action.ACKNOWLEDGE, 0);
         settle("a", Action.RELEASE, 1);
         assertThat(acquire("a", 1)).isEmpty();
@@ -467,16 +489,16 @@ class ShareStateMachineTest {
 
     @Test
     void resetKeepsAWriteOfDeadLettersAndDoesNotReuseItsNumber() {
-        stallFirstDeadLetter(1, ShareCommand.FailureScope.TARGET);
-        send(new ShareCommand.Leave("g", "a"));
-        send(new ShareCommand.Reset("g", List.of(), List.of(5L), Optional.empty(), true));
+        stallFirstDeadLetter(1, ShareResult.FailureScope.TARGET);
+        send(ShareCommands.leave("g", "a"));
+        send(ShareCommands.reset("g", List.of(), List.of(5L)).setKafka(true));
         var intent = stalled.get(0).write();
         stalled.clear();
         failOver();
         assertThat(stalled.get(0).write()).isEqualTo(intent);
 
         reset(1, Map.of(0, 0L));
-        send(new ShareCommand.DeadLettersWritten("g", stalled.get(0).id(), Set.of()));
+        send(new ShareResult.DeadLettersWritten("g", stalled.get(0).id(), Set.of()));
         assertThat(acquire("a", 1)).containsExactly(0L);
         settle("a", Action.REJECT, 0);
         assertThat(stalled.get(1).write().number()).isGreaterThan(intent.number());
@@ -488,7 +510,7 @@ class ShareStateMachineTest {
         produce(0, 3);
         failOver();
         join(Map.of());
-        assertThat(progress().startOffset()).isEqualTo(3);
+        assertThat(progress().getSummary().getStartOffset()).isEqualTo(3);
     }
 
     @Test
@@ -507,71 +529,150 @@ class ShareStateMachineTest {
         assertThat(redrive(0)).isFalse();
         failOver();
 
-        send(new ShareCommand.ResolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, limit + 1, true));
+        send(ShareCommands.resolveDeadLetters("g", 5, DEAD_LETTER_TOPIC, limit + 1, true));
 
         assertThat(acquire("a", 9)).containsExactly(0L);
         assertThat(List.of(redrive(0), redrive(1), redrive(limit + 1))).containsExactly(false, false, true);
     }
 
+    @Test
+    void commandsAndActionsOfALaterVersionAreRejected() {
+        produce(0, 1);
+        join(Map.of());
+        acquire("a", 1);
+        var action =
+                ShareCommands.leaseAction(PARTITION, List.of(0L), Action.REJECT).setActionValue(99);
+
+        assertThat(send(command("new").setNonce("n"))).isEqualTo(ShareMessages.UNKNOWN);
+        assertThat(send(ShareCommands.settle("g", "a", action))).isEqualTo(ShareMessages.UNKNOWN);
+        assertThat(groupNames()).containsExactly("g");
+        assertThat(progress().getSummary().getLeased()).isOne();
+    }
+
+    @Test
+    void redrivenMessageKeepsItsPayloadLocationBetweenOtherLeases() {
+        produce(0, 2);
+        join(Map.of());
+        settle("a", Action.REJECT, acquire("a", 1).get(0));
+        redrive(0);
+        produce(0, 2);
+        progress();
+
+        var acquired = send(ShareCommands.acquire("g", "a", 5, 9, 0)).getAcquired();
+
+        assertThat(acquired.getRunsCount()).isEqualTo(3);
+        assertThat(Lease.listOf(acquired))
+                .map(Lease::location)
+                .containsExactly(
+                        new MessageLocation(PARTITION, 1),
+                        new MessageLocation(PARTITION, 0, DEAD_LETTER_TOPIC, 0),
+                        new MessageLocation(PARTITION, 2),
+                        new MessageLocation(PARTITION, 3));
+    }
+
+    @Test
+    void overtakingAKeyOrAcknowledgingWithoutALeaseViolatesAnInvariant() {
+        produce(1, 2);
+        join(Map.of("ordering", "key"));
+        acquire("a", 1);
+        var state = new ShareGroupState("g", new ShareContext(ShareLimits.DEFAULT));
+        log.forEach(record -> state.apply(record.value()));
+        var blocked = List.of(state.messages.lastEntry().getValue());
+
+        assertThatThrownBy(() -> state.transition(blocked, message -> message.next(Status.LEASED)))
+                .isInstanceOf(InvariantViolation.class)
+                .hasMessageContaining("'g'");
+        assertThatThrownBy(() -> state.finish(blocked, ShareEffect.Outcome.ACKNOWLEDGED))
+                .isInstanceOf(InvariantViolation.class);
+    }
+
+    @Test
+    void storedBytesDoNotChange() {
+        produce(1, 1);
+        join(Map.of());
+        log.clear();
+
+        settle("a", Action.ACKNOWLEDGE, acquire("a", 1).get(0));
+
+        assertThat(log)
+                .map(record -> HexFormat.of().formatHex(record.value().toByteArray()))
+                .containsExactly(
+                        "1a130a110801100539010000000000000040014801", // the message
+                        "120408051802", // the cursor
+                        "22100a0101120b080110011a016120b0ea01", // LEASED
+                        "22070a010112020805", // FINISHED
+                        "2a150a0161120b41434b4e4f574c4544474518052a0100"); // the receipt
+    }
+
+    @Test
+    void invalidStoredSettingsFailInTheCodec() {
+        var codec = new ShareCoordinator(ShareLimits.DEFAULT, 1, () -> 0, (outcome, count) -> {}).records();
+        var record = StoredShareRecord.newBuilder();
+        record.getGroupBuilder().putOverrides("lease.ms", "never");
+
+        assertThatThrownBy(() -> codec.decode("g", codec.encode(new KeyedRecord<>("g", record.build()))))
+                .isInstanceOf(ApiException.class);
+        assertThat(codec.damaged("g").value().hasDamaged()).isTrue();
+    }
+
     private boolean redrive(long offset) {
-        var letter = new ShareCommand.ScannedMessage(
+        var letter = ShareCommands.scannedMessage(
                 new MessageLocation(PARTITION, offset, DEAD_LETTER_TOPIC, offset), 0, now, 1);
-        return send(new ShareCommand.RedriveOne("g", letter)) instanceof ShareReply.Done;
+        return send(command("g").setRedriveOne(letter)).hasDone();
     }
 
     private ShareReply reset(int partitions, Map<Integer, Long> offsets) {
-        var start = new ShareCommand.StartOffsets(new ShareCommand.SubscribedTopic("t", 5, partitions), offsets);
-        return send(new ShareCommand.Reset("g", List.of(start), List.of(), Optional.of("n"), true));
+        var start = ShareCommands.startOffsets(ShareCommands.subscribedTopic("t", 5, partitions), offsets);
+        return send(ShareCommands.reset("g", List.of(start), List.of())
+                .setNonce("n")
+                .setKafka(true));
     }
 
     private ShareReply configureForKafka(String group) {
-        return send(new ShareCommand.Alter(group, Map.of("lease.ms", "100"), List.of(), "n", true));
+        return send(ShareCommands.alter(group, Map.of("lease.ms", "100")).setKafka(true));
     }
 
     private void joinWithKafka(String group) {
-        var topics = List.of(new ShareCommand.SubscribedTopic("t", 5, 1));
-        send(new ShareCommand.Heartbeat(group, "a", "", topics, "n", RunAs.NONE, Optional.of("host")));
+        var topics = List.of(ShareCommands.subscribedTopic("t", 5, 1));
+        send(ShareCommands.heartbeat(group, "a", topics, RunAs.NONE).setKafka(true));
     }
 
     private List<String> groupNames() {
-        return ((ShareReply.Listed) send(new ShareCommand.ListGroups("")))
-                .groups().stream().map(ShareReply.GroupSummary::group).toList();
+        ShareReply reply = send(command("").setListGroups(ShareCommand.ListGroups.getDefaultInstance()));
+        return reply.getListed().getGroupsList().stream()
+                .map(ShareGroupSummary::getGroup)
+                .toList();
     }
 
     private void produce(long key, int count) {
         for (int i = 0; i < count; i++) {
-            topic.add(new ShareCommand.ScannedMessage(new MessageLocation(PARTITION, topic.size()), key, now, 1));
+            topic.add(ShareCommands.scannedMessage(new MessageLocation(PARTITION, topic.size()), key, now, 1));
         }
     }
 
     private void join(Map<String, String> settings) {
-        send(new ShareCommand.Alter("g", settings, List.of(), "n"));
-        send(new ShareCommand.Heartbeat("g", "a", "", List.of(new ShareCommand.SubscribedTopic("t", 5, 1)), "n"));
+        send(ShareCommands.alter("g", settings));
+        send(ShareCommands.heartbeat("g", "a", List.of(ShareCommands.subscribedTopic("t", 5, 1)), RunAs.NONE));
     }
 
     /** Sends a second request if the first only starts the scans. */
     private List<Long> acquire(String member, int count) {
-        List<ShareReply.Lease> leases = List.of();
+        List<Lease> leases = List.of();
         for (int i = 0; i < 2 && leases.isEmpty(); i++) {
-            leases = ((ShareReply.Acquired)
-                            send(new ShareCommand.Acquire("g", member, Set.of(5L), Set.of(), count, 1_000)))
-                    .leases();
+            ShareReply reply = send(ShareCommands.acquire("g", member, 5, count, 0));
+            assertThat(reply).matches(ShareReply::hasAcquired);
+            leases = Lease.listOf(reply.getAcquired());
         }
         return leases.stream().map(lease -> lease.location().offset()).toList();
     }
 
     private boolean settle(String member, Action action, long offset) {
-        var actions = List.of(new ShareCommand.LeaseAction(PARTITION, List.of(offset), action));
-        return ((ShareReply.Settled) send(new ShareCommand.Settle("g", member, actions)))
-                .notLeased()
-                .get(0)
-                .isEmpty();
+        var command = ShareCommands.settle("g", member, ShareCommands.leaseAction(PARTITION, List.of(offset), action));
+        return send(command).getSettled().getNotLeased(0).getOffsetsCount() == 0;
     }
 
     private ShareReply.PartitionProgress progress() {
-        return ((ShareReply.Described) send(new ShareCommand.Describe("g")))
-                .partitions()
-                .get(0);
+        return describe("g").getPartitionsList().get(0);
     }
 
     private void advance(long millis) {
@@ -589,13 +690,41 @@ class ShareStateMachineTest {
         collect(machine.metadataChanged(ClusterMetadata.EMPTY, now));
     }
 
-    private ShareReply send(ShareCommand command) {
-        Decision<ShareRecord, ShareReply> decision = machine.handle(command, caller, now);
+    private void restore(long position, List<StoredShareMessage> messages) {
+        var state = SharePortableState.newBuilder()
+                .addCursors(StoredCursor.newBuilder().setTopicId(5).setPosition(position))
+                .addAllMessages(messages);
+        send(command("g").setNonce("n").setImportState(state));
+    }
+
+    private ShareReply.Described describe(String group) {
+        ShareReply reply = send(ShareCommands.describe(group));
+        assertThat(reply).matches(ShareReply::hasDescribed);
+        return reply.getDescribed();
+    }
+
+    private static ShareReply.PartitionProgress finishedAt(long offset, long deadLettered, long lost) {
+        return ShareReply.PartitionProgress.newBuilder()
+                .setPartition(CommonMessages.encode(PARTITION))
+                .setScannedOffset(offset)
+                .setSummary(ShareGroupPartition.newBuilder()
+                        .setStartOffset(offset)
+                        .setDeadLettered(deadLettered)
+                        .setLost(lost))
+                .build();
+    }
+
+    private void send(ShareResult result) {
+        collect(machine.effectEnded(result, now));
+    }
+
+    private ShareReply send(ShareCommand.Builder command) {
+        Decision<KeyedRecord<StoredShareRecord>, ShareReply> decision = machine.handle(command.build(), caller, now);
         collect(decision.change());
         return decision.reply();
     }
 
-    private void collect(StateChange<ShareRecord, ShareReply> change) {
+    private void collect(StateChange<KeyedRecord<StoredShareRecord>, ShareReply> change) {
         log.addAll(change.records());
         completions.addAll(change.completions());
         effects.addAll(change.effects());
@@ -607,7 +736,7 @@ class ShareStateMachineTest {
                 stalled.add(write);
             } else if (effect instanceof ShareEffect.WriteDeadLetters write) {
                 deadLetters.addAll(write.messages());
-                send(new ShareCommand.DeadLettersWritten("g", write.id(), Set.of()));
+                send(new ShareResult.DeadLettersWritten("g", write.id(), Set.of()));
             } else if (effect instanceof ShareEffect.Scan scan) {
                 scan(scan);
             }
@@ -615,19 +744,19 @@ class ShareStateMachineTest {
     }
 
     private void scan(ShareEffect.Scan scan) {
-        List<ShareCommand.ScannedMessage> source = scan.redrivenTopicId() == 0
+        List<StoredShareMessage> source = scan.redrivenTopicId() == 0
                 ? topic
                 : IntStream.range(0, deadLetters.size())
                         .mapToObj(i -> new MessageLocation(
                                 PARTITION, deadLetters.get(i).location().offset(), DEAD_LETTER_TOPIC, i))
-                        .map(location -> new ShareCommand.ScannedMessage(location, 1, now, 1))
+                        .map(location -> ShareCommands.scannedMessage(location, 1, now, 1))
                         .toList();
         int from = scan.offset() == ShareEffect.LATEST ? source.size() : (int) Math.max(logStart, scan.offset());
         int to = scan.offset() < 0 ? from : Math.min(source.size(), from + scan.recordsMax());
         if (to == scan.offset()) {
             effects.add(scan);
         } else {
-            send(new ShareCommand.Scanned("g", scan.id(), source.subList(from, to), to, logStart));
+            send(new ShareResult.Scanned("g", scan.id(), source.subList(from, to), to, logStart));
         }
     }
 }

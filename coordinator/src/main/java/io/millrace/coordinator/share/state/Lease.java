@@ -1,0 +1,26 @@
+package io.millrace.coordinator.share.state;
+
+import io.millrace.coordinator.format.ShareReply;
+import io.millrace.protocol.PartitionKey;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * One delivery of a message, as the consumer's broker sees it.
+ *
+ * @param deliveryCount the number of this delivery, starting at 1
+ */
+public record Lease(MessageLocation location, int deliveryCount) {
+    /** Expands the runs of a reply into a modifiable list. */
+    public static List<Lease> listOf(ShareReply.Acquired acquired) {
+        List<Lease> leases = new ArrayList<>();
+        for (ShareReply.LeaseRun run : acquired.getRunsList()) {
+            PartitionKey partition = new PartitionKey(run.getTopicId(), run.getPartition());
+            for (long offset : run.getOffsetsList()) {
+                var at = new MessageLocation(partition, offset, run.getDeadLetterTopicId(), run.getDeadLetterOffset());
+                leases.add(new Lease(at, run.getDeliveryCount()));
+            }
+        }
+        return leases;
+    }
+}
