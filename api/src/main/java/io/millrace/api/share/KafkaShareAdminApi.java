@@ -9,7 +9,6 @@ import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.error.ApiError;
-import io.millrace.node.error.ApiException;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.ShareGroupDescription;
@@ -83,14 +82,12 @@ public final class KafkaShareAdminApi {
     public CompletionStage<GroupSettings> settings(String group, RequestContext caller) {
         boolean mayDescribe = access.allows(caller, Operation.DESCRIBE, Resource.group(group));
         backend.requireGroup(caller, mayDescribe ? Operation.DESCRIBE : Operation.DESCRIBE_CONFIGS, group);
+        var defaults =
+                ShareReply.Described.newBuilder().putAllSettings(DEFAULTS).build();
         return backend.coordinators()
-                .describe(group, backend.deadline(caller))
+                .describeOr(defaults, group, backend.deadline(caller))
                 .thenApply(found -> new GroupSettings(
-                        new TreeMap<>(found.getSettingsMap()), new TreeSet<>(found.getOverriddenList())))
-                .exceptionallyCompose(thrown -> ApiException.unwrap(thrown) instanceof ApiException known
-                                && known.error() instanceof ApiError.UnknownGroup
-                        ? CompletableFuture.completedFuture(new GroupSettings(DEFAULTS, Set.of()))
-                        : CompletableFuture.failedFuture(thrown));
+                        new TreeMap<>(found.getSettingsMap()), new TreeSet<>(found.getOverriddenList())));
     }
 
     /** Changes settings. Fails with UNKNOWN_GROUP if the group does not exist and nothing is set. */

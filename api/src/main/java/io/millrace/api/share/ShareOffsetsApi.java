@@ -27,7 +27,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /** The operations that change the start offsets of a share group without members. Thread-safe. */
@@ -43,8 +42,6 @@ public final class ShareOffsetsApi {
     /** @param offset negative to leave the choice to {@code auto.offset.reset} */
     public record NewStart(ResettableTopic topic, int partition, long offset) {}
 
-    private record Positions(List<Long> topicIds, Map<PartitionKey, Long> offsets) {}
-
     private final ShareBackend backend;
     private final GroupApi groups;
 
@@ -56,34 +53,27 @@ public final class ShareOffsetsApi {
     /** See {@code queues.proto}. */
     public CompletionStage<ResetOffsetsResponse> resetShareGroup(ResetOffsetsRequest request, RequestContext caller) {
         long deadline = backend.deadline(caller);
-        return groups.runReset(request, caller, RESET_ACTION, () -> currentOffsets(request.getGroup(), deadline)
-                .thenComposeAsync(
-                        before -> groups.planReset(request, before.topicIds(), before.offsets(), caller),
-                        backend.executor())
+        return groups.runReset(request, caller, RESET_ACTION, () -> describe(request.getGroup(), deadline)
+                .thenComposeAsync(group -> plan(request, group, caller), backend.executor())
                 .thenComposeAsync(plan -> apply(request, plan, caller, deadline), backend.executor()));
     }
 
-    private CompletionStage<Positions> currentOffsets(String group, long deadline) {
+    private CompletionStage<ShareReply.Described> describe(String group, long deadline) {
         checkName("group", group);
-        return backend.coordinators().describe(group, deadline).handle((described, thrown) -> {
-            Map<PartitionKey, Long> offsets = new TreeMap<>();
-            if (thrown != null) {
-                if (ApiException.unwrap(thrown) instanceof ApiException known
-                        && known.error() instanceof ApiError.UnknownGroup) {
-                    return new Positions(List.of(), offsets);
-                }
-                throw new CompletionException(ApiException.unwrap(thrown));
-            } else if (described.getMembersCount() > 0) {
-                // This also covers a dry run. The coordinator checks again, because a member can join meanwhile.
-                throw new ApiError.GroupNotEmpty(group, described.getMembersCount()).asException();
-            }
-            for (ShareReply.PartitionProgress progress : described.getPartitionsList()) {
-                offsets.put(
-                        CommonMessages.decode(progress.getPartition()),
-                        progress.getSummary().getStartOffset());
-            }
-            return new Positions(described.getTopicIdsList(), offsets);
-        });
+        return backend.coordinators().describeOr(ShareReply.Described.getDefaultInstance(), group, deadline);
+    }
+
+    private CompletionStage<List<Reset>> plan(
+            ResetOffsetsRequest request, ShareReply.Described group, RequestContext caller) {
+        // This also covers a dry run. The coordinator checks again, because a member can join meanwhile.
+        if (group.getMembersCount() > 0) {
+            throw new ApiError.GroupNotEmpty(request.getGroup(), group.getMembersCount()).asException();
+        }
+        Map<PartitionKey, Long> before = new TreeMap<>();
+        for (ShareReply.PartitionProgress it : group.getPartitionsList()) {
+            before.put(CommonMessages.decode(it.getPartition()), it.getSummary().getStartOffset());
+        }
+        return groups.planReset(request, group.getTopicIdsList(), before, caller);
     }
 
     private CompletionStage<List<Reset>> apply(

@@ -16,6 +16,7 @@ import io.millrace.coordinator.share.state.ShareSettings;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
+import io.millrace.node.error.ApiException;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -117,6 +118,16 @@ public final class ShareCoordinatorClient {
     public CompletionStage<ShareReply.Described> describe(String group, long deadlineMillis) {
         return send(command(group).setDescribe(ShareCommand.Describe.getDefaultInstance()), deadlineMillis)
                 .thenApply(ShareReply::getDescribed);
+    }
+
+    /** Like {@link #describe}, but returns a substitute for an unknown group. */
+    public CompletionStage<ShareReply.Described> describeOr(
+            ShareReply.Described absent, String group, long deadlineMillis) {
+        return describe(group, deadlineMillis)
+                .exceptionallyCompose(thrown -> ApiException.unwrap(thrown) instanceof ApiException known
+                                && known.error() instanceof ApiError.UnknownGroup
+                        ? CompletableFuture.completedFuture(absent)
+                        : CompletableFuture.failedFuture(thrown));
     }
 
     /** Returns the groups of the selected coordinators, ordered by name. Fails if one of them is unavailable. */
