@@ -6,10 +6,12 @@ import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.format.RouteCommand;
+import io.millrace.coordinator.format.RouteReply;
+import io.millrace.coordinator.format.StoredRouteRecord.Definition;
 import io.millrace.coordinator.route.RouteCoordinatorClient;
-import io.millrace.coordinator.route.state.RouteCommand;
-import io.millrace.coordinator.route.state.RouteDefinition;
-import io.millrace.coordinator.route.state.RouteReply;
+import io.millrace.coordinator.route.state.RouteRecords;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -34,7 +36,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -85,16 +86,18 @@ public final class RouteApi {
             for (RoutePartition start : route.getPartitionsList()) {
                 offsets.set(topics.partition(source, start.getPartition()).partition(), Math.max(0, start.getOffset()));
             }
-            CreateRouteRequest request = CreateRouteRequest.newBuilder()
-                    .setName(route.getName())
-                    .setSourceTopic(route.getSourceTopic())
-                    .setTargetTopic(route.getTargetTopic())
+            // A route that only lacked a right is not restored as paused, because it must resume by itself.
+            Definition.Builder saved = Definition.newBuilder()
+                    .setSource(route.getSourceTopic())
+                    .setTarget(route.getTargetTopic())
                     .setFilter(route.getFilter())
-                    .build();
-            boolean paused = route.getState() == Route.State.PAUSED && !route.getAccessDenied();
-            return define(request, ownerOf(route))
-                    .thenCompose(it ->
-                            coordinator.change(new RouteCommand.Create(it, offsets, paused, true), deadline(caller)))
+                    .setPaused(route.getState() == Route.State.PAUSED && !route.getAccessDenied());
+            var create =
+                    RouteCommand.Create.newBuilder().addAllStartOffsets(offsets).setImported(true);
+            var command = RouteCommand.newBuilder().setName(route.getName());
+            return define(route.getName(), saved, ownerOf(route))
+                    .thenCompose(
+                            it -> coordinator.change(command.setCreate(create.setDefinition(it)), deadline(caller)))
                     .thenApply(created -> ImportStateResponse.getDefaultInstance());
         });
     }
@@ -105,29 +108,27 @@ public final class RouteApi {
             String problem = "must have at most " + lengthMax + " characters, so that it can have a dead-letter topic";
             throw new ApiError.InvalidRequest("source_topic", problem).asException();
         }
-        return define(request, runAs)
-                .thenCompose(route -> coordinator.create(
-                        route, topics.topic(route.source()).partitionCount(), request.getFromBeginning(), deadline));
+        Definition.Builder requested = Definition.newBuilder()
+                .setSource(request.getSourceTopic())
+                .setTarget(request.getTargetTopic())
+                .setFilter(request.getFilter());
+        return define(request.getName(), requested, runAs).thenCompose(route -> {
+            int partitions = topics.topic(route.getSource()).partitionCount();
+            return coordinator.create(request.getName(), route, partitions, request.getFromBeginning(), deadline);
+        });
     }
 
-    private CompletionStage<RouteDefinition> define(CreateRouteRequest request, RunAs runAs) {
-        Optional<String> problem = TopicName.validationError(request.getName());
+    /** Validates a new route, and adds its ids and its owner. */
+    private CompletionStage<Definition> define(String name, Definition.Builder route, RunAs runAs) {
+        Optional<String> problem = TopicName.validationError(name);
         if (problem.isPresent()) {
             throw new ApiError.InvalidRequest("name", problem.get()).asException();
         }
-        TopicMetadata source = userTopic("source_topic", request.getSourceTopic());
-        TopicMetadata target = userTopic("target_topic", request.getTargetTopic());
-        RouteDefinition route = new RouteDefinition(
-                request.getName(),
-                UUID.randomUUID().toString(),
-                source.name(),
-                source.id(),
-                target.name(),
-                target.id(),
-                request.getFilter(),
-                runAs);
-        return CompletableFuture.supplyAsync(() -> RecordFilter.compile(route.filter()), executor)
-                .thenApply(valid -> route);
+        route.setId(UUID.randomUUID().toString())
+                .setSourceId(userTopic("source_topic", route.getSource()).id())
+                .setTargetId(userTopic("target_topic", route.getTarget()).id());
+        return CompletableFuture.supplyAsync(() -> RecordFilter.compile(route.getFilter()), executor)
+                .thenApply(valid -> RouteRecords.withRunAs(route, runAs));
     }
 
     private RunAs ownerOf(Route saved) {
@@ -143,9 +144,9 @@ public final class RouteApi {
                 saved.getOwnerMechanism());
     }
 
-    private static boolean owns(RequestContext caller, RouteDefinition route) {
+    private static boolean owns(RequestContext caller, Definition route) {
         caller.session().checkValid();
-        return route.owner().principal().equals(caller.principal().toString());
+        return route.getOwner().equals(caller.principal().toString());
     }
 
     private TopicMetadata userTopic(String field, String name) {
@@ -158,12 +159,15 @@ public final class RouteApi {
     public CompletionStage<ListRoutesResponse> listRoutes(RequestContext caller) {
         return coordinator.list(deadline(caller)).thenApply(routes -> ListRoutesResponse.newBuilder()
                 .addAllRoutes(routes.stream()
-                        .filter(it -> owns(caller, it.route())
-                                || Stream.of(it.route().source(), it.route().target())
-                                        .allMatch(access.visibleTopics(caller)))
+                        .filter(it -> isVisible(caller, it.getDefinition()))
                         .map(RouteApi::toProto)
                         .toList())
                 .build());
+    }
+
+    private boolean isVisible(RequestContext caller, Definition route) {
+        return owns(caller, route)
+                || Stream.of(route.getSource(), route.getTarget()).allMatch(access.visibleTopics(caller));
     }
 
     public CompletionStage<Route> describeRoute(RouteRequest request, RequestContext caller) {
@@ -172,37 +176,35 @@ public final class RouteApi {
     }
 
     public CompletionStage<Route> pauseRoute(RouteRequest request, RequestContext caller) {
-        return change(request, caller, "pause-route", it -> new RouteCommand.SetPaused(it.name(), it.id(), true));
+        return change(request, caller, "pause-route", RouteCommand.newBuilder().setPaused(true));
     }
 
     public CompletionStage<Route> resumeRoute(RouteRequest request, RequestContext caller) {
         if (request.getTakeOwnership()) {
-            RunAs runAs = access.runAs(caller);
-            return change(
-                    request, caller, "take-over-route", it -> new RouteCommand.TakeOver(it.name(), it.id(), runAs));
+            var command = RouteCommand.newBuilder().setTakeOver(CommonMessages.encode(access.runAs(caller)));
+            return change(request, caller, "take-over-route", command);
         }
-        return change(request, caller, "resume-route", it -> new RouteCommand.SetPaused(it.name(), it.id(), false));
+        return change(request, caller, "resume-route", RouteCommand.newBuilder().setPaused(false));
     }
 
     public CompletionStage<Route> deleteRoute(RouteRequest request, RequestContext caller) {
-        return change(request, caller, "delete-route", it -> new RouteCommand.Delete(it.name(), it.id()));
+        var command = RouteCommand.newBuilder().setDelete(RouteCommand.Delete.getDefaultInstance());
+        return change(request, caller, "delete-route", command);
     }
 
     /** The command names the id of the authorized route, so it cannot affect one that has replaced it since. */
     private CompletionStage<Route> change(
-            RouteRequest request,
-            RequestContext caller,
-            String action,
-            Function<RouteDefinition, RouteCommand> command) {
+            RouteRequest request, RequestContext caller, String action, RouteCommand.Builder command) {
         long deadline = deadline(caller);
         return find(request.getName(), caller, Operation.READ, Operation.WRITE, deadline)
-                .thenApply(RouteReply.Summary::route)
+                .thenApply(RouteReply.Summary::getDefinition)
                 .thenCompose(route -> access.audited(
                         caller,
-                        Resource.topic(route.target()),
+                        Resource.topic(route.getTarget()),
                         action,
-                        Map.of("route", route.name(), "source", route.source()),
-                        () -> coordinator.change(command.apply(route), deadline)))
+                        Map.of("route", request.getName(), "source", route.getSource()),
+                        () -> coordinator.change(
+                                command.setName(request.getName()).setId(route.getId()), deadline)))
                 .thenApply(RouteApi::toProto);
     }
 
@@ -214,9 +216,9 @@ public final class RouteApi {
                         ? new ApiError.UnknownRoute(ClientText.escape(name, TopicName.LENGTH_MAX)).asException()
                         : denial(onSource);
             }
-            if (!owns(caller, found.get().route())) {
-                requireTopic(caller, onSource, found.get().route().source());
-                requireTopic(caller, onTarget, found.get().route().target());
+            if (!owns(caller, found.get().getDefinition())) {
+                requireTopic(caller, onSource, found.get().getDefinition().getSource());
+                requireTopic(caller, onTarget, found.get().getDefinition().getTarget());
             }
             return found.get();
         });
@@ -239,29 +241,14 @@ public final class RouteApi {
     }
 
     private static Route toProto(RouteReply.Summary summary) {
-        Route.State unlessFailed = summary.paused() || summary.denied() ? Route.State.PAUSED : Route.State.RUNNING;
-        Route.Builder route = Route.newBuilder()
-                .setName(summary.route().name())
-                .setSourceTopic(summary.route().source())
-                .setTargetTopic(summary.route().target())
-                .setFilter(summary.route().filter())
-                .setState(summary.failed() ? Route.State.FAILED : unlessFailed)
-                .setAccessDenied(summary.denied())
-                .setOwner(summary.route().owner().principal())
-                .setOwnerHost(summary.route().runAs().host())
-                .setOwnerMechanism(summary.route().runAs().mechanism())
-                .setLag(summary.lag())
-                .setRoutedRecords(summary.counts().routed())
-                .setFilterFailures(summary.counts().filterFailures())
-                .setRejectedRecords(summary.counts().rejected())
-                .setExpiredRecords(summary.counts().expired())
-                .setError(summary.error());
-        for (RouteReply.PartitionLag it : summary.partitions()) {
-            route.addPartitionsBuilder()
-                    .setPartition(it.partition())
-                    .setOffset(it.offset())
-                    .setLag(it.lag());
-        }
-        return route.build();
+        Definition route = summary.getDefinition();
+        return summary.getStatus().toBuilder()
+                .setSourceTopic(route.getSource())
+                .setTargetTopic(route.getTarget())
+                .setFilter(route.getFilter())
+                .setOwner(route.getOwner())
+                .setOwnerHost(route.getOwnerHost())
+                .setOwnerMechanism(route.getOwnerMechanism())
+                .build();
     }
 }

@@ -1,16 +1,18 @@
 package io.millrace.coordinator.route;
 
-import io.millrace.coordinator.route.state.RouteCommand;
+import io.millrace.coordinator.format.RouteCommand;
+import io.millrace.coordinator.format.RouteReply;
+import io.millrace.coordinator.format.StoredRouteRecord;
 import io.millrace.coordinator.route.state.RouteCounts;
 import io.millrace.coordinator.route.state.RouteEffect;
-import io.millrace.coordinator.route.state.RouteRecord;
-import io.millrace.coordinator.route.state.RouteReply;
+import io.millrace.coordinator.route.state.RouteRecords;
 import io.millrace.coordinator.route.state.RouteStateMachine;
 import io.millrace.coordinator.route.state.StepResult;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.TopicName;
@@ -24,8 +26,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** The definition of the route coordinator for the coordinator runtime. Thread-safe. */
-public final class RouteCoordinator implements CoordinatorType<RouteCommand, RouteRecord, RouteReply> {
-    private static final RouteRecordCodec RECORDS = new RouteRecordCodec();
+public final class RouteCoordinator
+        implements CoordinatorType<RouteCommand, KeyedRecord<StoredRouteRecord>, RouteReply> {
+    private static final RecordCodec<KeyedRecord<StoredRouteRecord>> RECORDS =
+            RecordCodec.of(RouteRecords.DAMAGED, record -> {});
 
     private final CompletableFuture<RouteWorker> worker = new CompletableFuture<>();
     private final Set<RouteStateMachine> loaded = ConcurrentHashMap.newKeySet();
@@ -55,7 +59,7 @@ public final class RouteCoordinator implements CoordinatorType<RouteCommand, Rou
     }
 
     @Override
-    public RecordCodec<RouteRecord> records() {
+    public RecordCodec<KeyedRecord<StoredRouteRecord>> records() {
         return RECORDS;
     }
 
@@ -66,15 +70,15 @@ public final class RouteCoordinator implements CoordinatorType<RouteCommand, Rou
 
     @Override
     public RouteReply rejected(ApiError error) {
-        return new RouteReply.Rejected(error);
+        return RouteStateMachine.rejected(error);
     }
 
     @Override
-    public Loader<RouteCommand, RouteRecord, RouteReply> newLoader() {
+    public Loader<RouteCommand, KeyedRecord<StoredRouteRecord>, RouteReply> newLoader() {
         RouteStateMachine machine = new RouteStateMachine();
         return new Loader<>() {
             @Override
-            public void replay(RouteRecord record) {
+            public void replay(KeyedRecord<StoredRouteRecord> record) {
                 machine.replay(record);
             }
 
@@ -87,28 +91,33 @@ public final class RouteCoordinator implements CoordinatorType<RouteCommand, Rou
     }
 
     @Override
-    public void onUnloaded(CoordinatorStateMachine<RouteCommand, RouteRecord, RouteReply> machine) {
+    public void onUnloaded(CoordinatorStateMachine<RouteCommand, KeyedRecord<StoredRouteRecord>, RouteReply> machine) {
         loaded.remove((RouteStateMachine) machine);
     }
 
     @Override
-    public CompletionStage<Optional<RouteCommand>> perform(Effect effect) {
+    public CompletionStage<Optional<Effect.Result>> perform(Effect effect) {
         if (effect instanceof RouteEffect.Step step) {
             return worker.thenCompose(it -> it.perform(step)).thenApply(result -> {
                 if (step.writesMessages() && result instanceof StepResult.Failed failed) {
+                    // The runtime lists only a failed attempt as a stalled write, which an operator can skip.
                     throw new IllegalStateException(failed.problem());
                 }
-                return Optional.of(step.ended(result));
+                return Optional.of(new RouteEffect.StepEnded(step, result));
             });
+        } else if (effect instanceof RouteEffect.Count count) {
+            counts.accumulateAndGet(count.counts(), RouteCounts::plus);
+            return CompletableFuture.completedFuture(Optional.empty());
         }
-        counts.accumulateAndGet(((RouteEffect.Count) effect).counts(), RouteCounts::plus);
-        return CompletableFuture.completedFuture(Optional.empty());
+        throw new IllegalStateException("unexpected effect: " + effect);
     }
 
+    /** The state machine repeats a copy itself, because the route may be deleted or a record skipped meanwhile. */
     @Override
-    public Optional<RouteCommand> failureCommand(Effect effect, Throwable cause) {
+    public Optional<Effect.Result> failureCommand(Effect effect, Throwable cause) {
         return effect instanceof RouteEffect.Step step && step.writesMessages()
-                ? Optional.of(step.ended(new StepResult.Failed(String.valueOf(cause.getMessage()))))
+                ? Optional.of(
+                        new RouteEffect.StepEnded(step, new StepResult.Failed(String.valueOf(cause.getMessage()))))
                 : Optional.empty();
     }
 }

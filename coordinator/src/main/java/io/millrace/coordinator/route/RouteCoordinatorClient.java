@@ -1,11 +1,13 @@
 package io.millrace.coordinator.route;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.coordinator.route.state.RouteCommand;
-import io.millrace.coordinator.route.state.RouteDefinition;
-import io.millrace.coordinator.route.state.RouteReply;
+import io.millrace.coordinator.format.RouteCommand;
+import io.millrace.coordinator.format.RouteReply;
+import io.millrace.coordinator.format.StoredRouteRecord.Definition;
 import io.millrace.coordinator.route.state.RouteStateMachine;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
+import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
@@ -15,7 +17,6 @@ import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.TopicName;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -44,72 +45,64 @@ public final class RouteCoordinatorClient {
 
     /** Creates a route that starts at the log start offsets, or else at the last stable offsets, of its source. */
     public CompletionStage<RouteReply.Summary> create(
-            RouteDefinition route, int sourcePartitions, boolean fromBeginning, long deadlineMillis) {
+            String name, Definition route, int sourcePartitions, boolean fromBeginning, long deadlineMillis) {
         if (sourcePartitions > RouteStateMachine.SOURCE_PARTITIONS_MAX) {
             return CompletableFuture.failedFuture(
                     new ApiError.PolicyViolation(RouteStateMachine.tooManyPartitions(sourcePartitions)).asException());
         }
         PartitionRequest lookup = new PartitionRequest.Offsets(OptionalLong.empty(), ReadMode.LEADER);
-        CompletionStage<List<Long>> starts = CompletableFuture.completedFuture(new ArrayList<>());
+        var create = CompletableFuture.completedFuture(
+                RouteCommand.Create.newBuilder().setDefinition(route));
         for (int partition = 0; partition < sourcePartitions; partition++) {
-            PartitionTarget source = new PartitionTarget(route.source(), route.sourceId(), partition);
-            starts = starts.thenCombine(
-                    gateway.send(source, lookup, deadlineMillis).response(), (list, reply) -> {
+            PartitionTarget source = new PartitionTarget(route.getSource(), route.getSourceId(), partition);
+            create = create.thenCombine(
+                    gateway.send(source, lookup, deadlineMillis).response(), (command, reply) -> {
                         PartitionReply.Offsets offsets = (PartitionReply.Offsets) reply;
-                        list.add(fromBeginning ? offsets.logStartOffset() : offsets.lastStableOffset());
-                        return list;
+                        return command.addStartOffsets(
+                                fromBeginning ? offsets.logStartOffset() : offsets.lastStableOffset());
                     });
         }
-        return starts.thenCompose(offsets -> change(new RouteCommand.Create(route, offsets), deadlineMillis));
+        return create.thenCompose(
+                it -> change(RouteCommand.newBuilder().setName(name).setCreate(it), deadlineMillis));
     }
 
     /** Sends a change at most once. A creation that was repeated after a deletion would reuse its write numbers. */
-    public CompletionStage<RouteReply.Summary> change(RouteCommand command, long deadlineMillis) {
-        return send(command, CoordinatorClient.CommandKind.WRITE, deadlineMillis)
-                .thenApply(reply -> {
-                    throwIfRejected(reply);
-                    return (RouteReply.Summary) reply;
-                });
+    public CompletionStage<RouteReply.Summary> change(RouteCommand.Builder command, long deadlineMillis) {
+        return send(command, CommandKind.WRITE, deadlineMillis).thenApply(RouteReply::getChanged);
     }
 
     /** Returns a route with its partitions, or empty if it does not exist. */
     public CompletionStage<Optional<RouteReply.Summary>> describe(String name, long deadlineMillis) {
-        if (coordinator.topic().isEmpty() || TopicName.validationError(name).isPresent()) {
+        if (TopicName.validationError(name).isPresent()) {
             return CompletableFuture.completedFuture(Optional.empty());
         }
-        return send(new RouteCommand.Describe(name), CoordinatorClient.CommandKind.READ, deadlineMillis)
-                .thenApply(reply -> {
-                    if (reply instanceof RouteReply.Rejected rejected
-                            && rejected.error() instanceof ApiError.UnknownRoute) {
-                        return Optional.empty();
-                    }
-                    throwIfRejected(reply);
-                    return Optional.of((RouteReply.Summary) reply);
-                });
+        var command = RouteCommand.newBuilder().setName(name).setDescribe(RouteCommand.Describe.getDefaultInstance());
+        return query(command, deadlineMillis).thenApply(found -> found.stream().findFirst());
     }
 
     /** Returns all routes, ordered by name. */
     public CompletionStage<List<RouteReply.Summary>> list(long deadlineMillis) {
+        return query(RouteCommand.newBuilder().setListAll(RouteCommand.ListAll.getDefaultInstance()), deadlineMillis);
+    }
+
+    /** Does not create the internal topic. Without it, there are no routes. */
+    private CompletionStage<List<RouteReply.Summary>> query(RouteCommand.Builder command, long deadlineMillis) {
         if (coordinator.topic().isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
         }
-        return send(new RouteCommand.ListAll(), CoordinatorClient.CommandKind.READ, deadlineMillis)
-                .thenApply(reply -> {
-                    throwIfRejected(reply);
-                    return ((RouteReply.Listed) reply).routes();
-                });
+        return send(command, CommandKind.READ, deadlineMillis)
+                .thenApply(reply -> reply.getFound().getRoutesList());
     }
 
-    private CompletionStage<RouteReply> send(
-            RouteCommand command, CoordinatorClient.CommandKind kind, long deadlineMillis) {
+    private CompletionStage<RouteReply> send(RouteCommand.Builder command, CommandKind kind, long deadlineMillis) {
         return coordinator
                 .ensureTopic(1, Math.max(1, deadlineMillis - nowMillis()))
-                .thenCompose(topic -> coordinator.send(topic, 0, command, kind, 0, deadlineMillis));
-    }
-
-    private static void throwIfRejected(RouteReply reply) {
-        if (reply instanceof RouteReply.Rejected rejected) {
-            throw rejected.error().asException();
-        }
+                .thenCompose(topic -> coordinator.send(topic, 0, command.build(), kind, 0, deadlineMillis))
+                .thenApply(reply -> {
+                    if (reply.hasRejected()) {
+                        throw CommonMessages.decode(reply.getRejected()).asException();
+                    }
+                    return reply;
+                });
     }
 }

@@ -3,10 +3,11 @@ package io.millrace.coordinator.route;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.filter.FilterScan;
 import io.millrace.coordinator.filter.RecordFilter;
+import io.millrace.coordinator.format.StoredRouteRecord.Definition;
+import io.millrace.coordinator.format.StoredRouteRecord.Progress;
 import io.millrace.coordinator.route.state.RouteCounts;
-import io.millrace.coordinator.route.state.RouteDefinition;
 import io.millrace.coordinator.route.state.RouteEffect;
-import io.millrace.coordinator.route.state.RouteRecord;
+import io.millrace.coordinator.route.state.RouteRecords;
 import io.millrace.coordinator.route.state.StepResult;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.DeadLetterTopics;
@@ -89,20 +90,22 @@ public final class RouteWorker {
                 });
     }
 
+    /** Checks the owner's rights at every step, so that revoking a right stops a route that is already running. */
     private CompletionStage<StepResult> attempt(RouteEffect.Step step) {
-        RouteDefinition route = step.route();
-        Optional<String> denial = access.denial(route.runAs(), Operation.READ, route.source())
-                .or(() -> access.denial(route.runAs(), Operation.WRITE, route.target()));
+        Definition route = step.route();
+        Optional<String> denial = access.denial(step.runAs(), Operation.READ, route.getSource())
+                .or(() -> access.denial(step.runAs(), Operation.WRITE, route.getTarget()));
         if (denial.isPresent()) {
             return CompletableFuture.completedFuture(
                     new StepResult.Denied("the owner " + ClientText.escape(denial.get(), PROBLEM_LENGTH_MAX)));
         }
-        PartitionKey source = new PartitionKey(route.sourceId(), step.progress().partition());
+        PartitionKey source =
+                new PartitionKey(route.getSourceId(), step.progress().getPartition());
         return switch (step.kind()) {
-            case SCAN -> charge(route, 0, 0).thenCompose(admitted -> admitted ? scan(step, source) : measure(source));
+            case SCAN -> charge(step, 0, 0).thenCompose(admitted -> admitted ? scan(step, source) : measure(source));
             // The scan has limited the size of the pending records.
             case COPY ->
-                reader.readAt(source, step.progress().pending(), Integer.MAX_VALUE)
+                reader.readAt(source, RouteRecords.pending(step.progress()), Integer.MAX_VALUE)
                         .thenCompose(read -> copy(step, read));
             case MEASURE -> measure(source);
         };
@@ -114,26 +117,27 @@ public final class RouteWorker {
 
     /** Reads at most one second of the owner's quotas. If they stay used up, it reports only the lag. */
     private CompletionStage<StepResult> scan(RouteEffect.Step step, PartitionKey source) {
-        Principal owner = step.route().runAs().principal();
+        Principal owner = step.runAs().principal();
         long rate = Math.min(
                 access.quotas().fetch().bytesPerSecond(owner),
                 access.quotas().produce().bytesPerSecond(owner));
         CompletionStage<Selected> scanned = reader.read(
                 source,
-                step.progress().nextOffset(),
+                step.progress().getNextOffset(),
                 SCAN_RECORDS_MAX,
                 (int) Math.min(rate, WriteId.BATCH_BYTES_MAX),
                 SCAN_WAIT_MILLIS,
-                read -> producer.rules(step.route().targetId())
+                read -> producer.rules(step.route().getTargetId())
                         .filter(rules -> !read.topicDeleted())
                         .map(rules -> select(step, read, rules))
                         .orElse(new Selected(new StepResult.Failed("a topic was deleted"), 0, 0)));
-        return scanned.thenCompose(it -> charge(step.route(), it.readBytes(), it.writeBytes())
+        return scanned.thenCompose(it -> charge(step, it.readBytes(), it.writeBytes())
                 .thenCompose(admitted -> admitted ? CompletableFuture.completedFuture(it.result()) : measure(source)));
     }
 
-    private CompletionStage<Boolean> charge(RouteDefinition route, long readBytes, long writeBytes) {
-        Principal owner = route.runAs().principal();
+    /** Returns whether both quotas admitted the bytes in time. With 0 bytes, it only waits for earlier charges. */
+    private CompletionStage<Boolean> charge(RouteEffect.Step step, long readBytes, long writeBytes) {
+        Principal owner = step.runAs().principal();
         Quotas quotas = access.quotas();
         return quotas.fetch()
                 .acquire(owner, readBytes, QUOTA_WAIT_MILLIS)
@@ -142,9 +146,12 @@ public final class RouteWorker {
                         : CompletableFuture.completedFuture(false));
     }
 
-    /** Selects as many records as fit into one write. */
+    /**
+     * Selects as many records as fit into one write. The filter and the target's rules apply here and not in the copy,
+     * because the rules can change between two attempts at the same write.
+     */
     static Selected select(RouteEffect.Step step, ReadResult read, TargetRules rules) {
-        FilterScan scan = RecordFilter.compile(step.route().filter()).scan();
+        FilterScan scan = RecordFilter.compile(step.route().getFilter()).scan();
         List<Long> selected = new ArrayList<>();
         Map<Long, String> rejections = new TreeMap<>();
         long next = read.nextOffset();
@@ -165,8 +172,8 @@ public final class RouteWorker {
             }
             if (problem.isPresent()) {
                 rejection = "rejected offset " + record.offset() + " of partition "
-                        + step.progress().partition() + ": " + problem.get();
-                if (DeadLetterHeaders.hasReturnedTo(step.route().source(), record)) {
+                        + step.progress().getPartition() + ": " + problem.get();
+                if (DeadLetterHeaders.hasReturnedTo(step.route().getSource(), record)) {
                     rejected++; // another dead letter would return too, without end
                     continue;
                 }
@@ -177,7 +184,7 @@ public final class RouteWorker {
         }
         long firstRead = read.records().isEmpty() ? next : read.records().get(0).offset();
         long expired = Math.max(
-                0, Math.min(firstRead, read.logStartOffset()) - step.progress().nextOffset());
+                0, Math.min(firstRead, read.logStartOffset()) - step.progress().getNextOffset());
         RouteCounts counts = new RouteCounts(0, scan.failures(), rejected, expired, rejection);
         var result =
                 new StepResult.Scanned(selected, rejections, next, read.endOffset(), rules.partitionCount(), counts);
@@ -186,36 +193,40 @@ public final class RouteWorker {
 
     private static StoredRecord deadLetter(RouteEffect.Step step, StoredRecord record, String reason) {
         return DeadLetterHeaders.ofRoute(
-                step.route().name(), step.route().source(), step.progress().partition(), record, reason);
+                step.name(), step.route().getSource(), step.progress().getPartition(), record, reason);
     }
 
     /** Returns the dead letters for the records that the scan has rejected. */
     static List<StoredRecord> deadLetters(RouteEffect.Step step, List<StoredRecord> records) {
         return records.stream()
-                .flatMap(
-                        record -> Stream.ofNullable(step.progress().rejections().get(record.offset()))
-                                .map(reason -> deadLetter(step, record, reason)))
+                .flatMap(record -> Stream.ofNullable(
+                                step.progress().getRejectionsMap().get(record.offset()))
+                        .map(reason -> deadLetter(step, record, reason)))
                 .toList();
     }
 
     /** Groups the accepted records by target partition. Those without a key stay together, and so keep their order. */
-    static SortedMap<Integer, List<StoredRecord>> byTarget(RouteRecord.Progress intent, List<StoredRecord> records) {
+    static SortedMap<Integer, List<StoredRecord>> byTarget(Progress intent, List<StoredRecord> records) {
         SortedMap<Integer, List<StoredRecord>> batches = new TreeMap<>();
         for (StoredRecord record : records) {
-            if (intent.rejections().containsKey(record.offset())) {
+            if (intent.getRejectionsMap().containsKey(record.offset())) {
                 continue;
             }
             Bytes key = record.key();
             int partition = key == null
-                    ? intent.partition() % intent.targetPartitions()
-                    : KeyPartitioner.forKey(key, intent.targetPartitions());
+                    ? intent.getPartition() % intent.getTargetPartitions()
+                    : KeyPartitioner.forKey(key, intent.getTargetPartitions());
             batches.computeIfAbsent(partition, p -> new ArrayList<>()).add(record);
         }
         return batches;
     }
 
+    /**
+     * Writes the pending records that retention has not deleted since the scan. If one target partition fails, the
+     * whole step is repeated, and the other partitions discard their batches as duplicates.
+     */
     private CompletionStage<StepResult> copy(RouteEffect.Step step, ReadResult read) {
-        List<Long> pending = step.progress().pending();
+        List<Long> pending = RouteRecords.pending(step.progress());
         if (read.topicDeleted() || read.nextOffset() <= pending.get(pending.size() - 1)) {
             return CompletableFuture.completedFuture(new StepResult.Failed("the selected records are not readable"));
         }
@@ -223,9 +234,9 @@ public final class RouteWorker {
         List<CompletableFuture<Void>> writes = new ArrayList<>();
         byTarget(step.progress(), read.records())
                 .forEach((partition, batch) -> writes.add(
-                        write(step.writeId(), new PartitionKey(step.route().targetId(), partition), batch)));
+                        write(step.writeId(), new PartitionKey(step.route().getTargetId(), partition), batch)));
         if (!letters.isEmpty()) {
-            String source = step.route().source();
+            String source = step.route().getSource();
             TopicMetadata topic = access.metadata().get().topic(source).orElseThrow(() -> new ApiError.UnknownTopic(
                             source)
                     .asException());

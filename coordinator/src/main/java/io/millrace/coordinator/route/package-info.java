@@ -1,4 +1,15 @@
-/** The route coordinator on the coordinator runtime: its client, its log format and its effects (decision 050). */
+/**
+ * The route coordinator, which copies records between topics exactly once (decision 050). It is the smallest
+ * coordinator, and so the model for a new one. Read its parts in this order:
+ *
+ * <ol>
+ *   <li>{@code route_commands.proto} and {@code route_records.proto} define its commands, replies and records.
+ *   <li>{@code RouteStateMachine} turns commands into records, replies and effects. It performs no I/O.
+ *   <li>{@code RouteWorker} performs the effects, after their records are committed.
+ *   <li>{@code RouteCoordinator} connects these parts to the coordinator runtime.
+ *   <li>{@code RouteCoordinatorClient} sends the commands of {@code RouteApi} from any broker.
+ * </ol>
+ */
 @NullMarked
 package io.millrace.coordinator.route;
 

@@ -3,15 +3,17 @@ package io.millrace.coordinator.route;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.coordinator.route.state.RouteCommand;
+import io.millrace.coordinator.format.RouteCommand;
+import io.millrace.coordinator.format.StoredRouteRecord;
+import io.millrace.coordinator.format.StoredRouteRecord.Definition;
+import io.millrace.coordinator.format.StoredRouteRecord.Progress;
 import io.millrace.coordinator.route.state.RouteCounts;
-import io.millrace.coordinator.route.state.RouteDefinition;
 import io.millrace.coordinator.route.state.RouteEffect;
-import io.millrace.coordinator.route.state.RouteRecord;
-import io.millrace.coordinator.route.state.RouteReply;
+import io.millrace.coordinator.route.state.RouteRecords;
 import io.millrace.coordinator.route.state.RouteStateMachine;
 import io.millrace.coordinator.route.state.StepResult;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.simulation.RuntimeBug;
 import io.millrace.coordinator.simulation.SimulatedCoordinator;
@@ -19,14 +21,13 @@ import io.millrace.coordinator.simulation.SimulatedNetwork;
 import io.millrace.coordinator.transfer.TargetRules;
 import io.millrace.coordinator.transfer.model.ReadResult;
 import io.millrace.coordinator.transfer.model.WriteId;
-import io.millrace.node.capacity.Owner;
-import io.millrace.node.security.RunAs;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.SequencePolicy;
 import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.Route;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -49,7 +50,13 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class RouteSimulationTest {
     private static final int SEEDS = Integer.getInteger("sim.routes.seeds", 100);
-    private static final RouteDefinition ROUTE = new RouteDefinition("r", "id", "a", 1, "b", 2, "", RunAs.NONE);
+    private static final Definition ROUTE = Definition.newBuilder()
+            .setId("id")
+            .setSource("a")
+            .setSourceId(1)
+            .setTarget("b")
+            .setTargetId(2)
+            .build();
 
     enum Bug {
         NONE,
@@ -74,14 +81,8 @@ class RouteSimulationTest {
                 .hasMessageContaining("copies");
     }
 
-    @Test
-    void ownerIsStored() throws Exception {
-        RunAs eve = new RunAs(new Owner("User:eve", false), "10.0.0.1", "token");
-        RouteRecordCodec codec = new RouteRecordCodec();
-        for (RouteDefinition route : List.of(ROUTE, new RouteDefinition("r", "id", "a", 1, "b", 2, "", eve))) {
-            RouteRecord record = new RouteRecord.Defined(route, false);
-            assertThat(codec.decode("r", codec.encode(record))).contains(record);
-        }
+    private static RouteCommand.Builder command() {
+        return RouteCommand.newBuilder().setName("r").setId("id");
     }
 
     private static void run(Bug bug, int seeds) {
@@ -122,32 +123,35 @@ class RouteSimulationTest {
         }
 
         void check() {
-            RuntimeBug<RouteRecord> planted = new RuntimeBug<>(
+            RuntimeBug<KeyedRecord<StoredRouteRecord>> planted = new RuntimeBug<>(
                     false,
                     bug == Bug.WRITE_BEFORE_COMMIT,
                     false,
                     false,
-                    record -> record instanceof RouteRecord.Progress it
-                            && ((bug == Bug.INTENT_NOT_STORED && !it.pending().isEmpty())
-                                    || (bug == Bug.REJECTIONS_NOT_STORED
-                                            && !it.rejections().isEmpty())),
-                    record -> bug == Bug.PROGRESS_NOT_IN_CHECKPOINT && record instanceof RouteRecord.Progress);
+                    record -> (bug == Bug.INTENT_NOT_STORED
+                                    && record.value().getProgress().getPendingDeltasCount() > 0)
+                            || (bug == Bug.REJECTIONS_NOT_STORED
+                                    && record.value().getProgress().getRejectionsCount() > 0),
+                    record -> bug == Bug.PROGRESS_NOT_IN_CHECKPOINT
+                            && record.value().hasProgress());
             var coordinator =
                     new SimulatedCoordinator<>(network, new RouteCoordinator(), planted, this::start, record -> {});
             operator = coordinator::skip;
+            var create = RouteCommand.Create.newBuilder().setDefinition(ROUTE).addAllStartOffsets(List.of(0L, 0L));
             coordinator.start(
                     new RouteStateMachine()
-                            .handle(new RouteCommand.Create(ROUTE, List.of(0L, 0L)), 0)
+                            .handle(command().setCreate(create).build(), 0)
                             .records(),
                     200);
             network.faultEvery(
                     300,
-                    () -> coordinator.handle(new RouteCommand.SetPaused("r", "id", network.chance(0.3)), reply -> {}));
+                    () -> coordinator.handle(
+                            command().setPaused(network.chance(0.3)).build(), reply -> {}));
             network.faultEvery(1_000, () -> targetPartitions++);
             network.runFor(4_000);
             network.heal();
             network.runFor(1_000);
-            coordinator.handle(new RouteCommand.SetPaused("r", "id", false), reply -> {});
+            coordinator.handle(command().setPaused(false).build(), reply -> {});
             network.runFor(5_000);
 
             Target letters = targets.remove(DEAD_LETTERS);
@@ -178,23 +182,29 @@ class RouteSimulationTest {
                                 .as("order of copies, seed %d", seed)
                                 .isSortedAccordingTo(Comparator.comparingLong(StoredRecord::offset)));
             }
-            var summary = (RouteReply.Summary) coordinator.inspect(new RouteCommand.Describe("r"));
-            assertThat(summary.counts().routed())
+            var describe = command().setDescribe(RouteCommand.Describe.getDefaultInstance());
+            Route status = coordinator
+                    .inspect(describe.build())
+                    .getFound()
+                    .getRoutes(0)
+                    .getStatus();
+            assertThat(status.getRoutedRecords())
                     .as("count of copies, seed %d", seed)
                     .isEqualTo(expected.size());
-            assertThat(summary.counts().rejected())
+            assertThat(status.getRejectedRecords())
                     .as("count of copies, seed %d", seed)
                     .isEqualTo(2L * RECORDS - expected.size());
         }
 
-        void start(Effect effect, Consumer<RouteCommand> report) {
+        void start(Effect effect, Consumer<Object> report) {
             if (effect instanceof RouteEffect.Step step) {
-                network.within(30, () -> perform(step, result -> report.accept(step.ended(result))));
+                network.within(
+                        30, () -> perform(step, result -> report.accept(new RouteEffect.StepEnded(step, result))));
             }
         }
 
         void perform(RouteEffect.Step step, Consumer<StepResult> respond) {
-            List<StoredRecord> source = sources.get(step.progress().partition());
+            List<StoredRecord> source = sources.get(step.progress().getPartition());
             if (network.fault(0.02)) {
                 boolean throttled = step.kind() == RouteEffect.Step.Kind.SCAN && random.nextBoolean();
                 respond.accept(throttled ? new StepResult.Measured(RECORDS) : new StepResult.Denied("no right"));
@@ -203,7 +213,7 @@ class RouteSimulationTest {
             switch (step.kind()) {
                 case MEASURE -> respond.accept(new StepResult.Measured(RECORDS));
                 case SCAN -> {
-                    int from = (int) step.progress().nextOffset();
+                    int from = (int) step.progress().getNextOffset();
                     int to = Math.min(RECORDS, from + random.nextInt(8));
                     ReadResult read = new ReadResult(source.subList(from, to), List.of(), to, 0, RECORDS, false);
                     respond.accept(RouteWorker.select(step, read, new TargetRules(targetPartitions, 1_000, true))
@@ -212,7 +222,7 @@ class RouteSimulationTest {
                 case COPY ->
                     copy(
                             step,
-                            step.progress().pending().stream()
+                            RouteRecords.pending(step.progress()).stream()
                                     .map(it -> source.get(it.intValue()))
                                     .toList(),
                             respond);
@@ -220,9 +230,10 @@ class RouteSimulationTest {
         }
 
         void copy(RouteEffect.Step step, List<StoredRecord> records, Consumer<StepResult> respond) {
-            RouteRecord.Progress intent = bug == Bug.CURRENT_PARTITION_COUNT
-                    ? new RouteRecord.Progress(
-                            "r", 0, 0, 0, List.of(), step.progress().rejections(), targetPartitions, RouteCounts.NONE)
+            Progress intent = bug == Bug.CURRENT_PARTITION_COUNT
+                    ? step.progress().toBuilder()
+                            .setTargetPartitions(targetPartitions)
+                            .build()
                     : step.progress();
             boolean timedOut = false;
             var batches = RouteWorker.byTarget(intent, records);

@@ -43,7 +43,7 @@ public final class SimulatedCoordinator<C, R, P> {
     private final SimulatedNetwork network;
     private final CoordinatorType<C, R, P> type;
     private final RuntimeBug<R> bug;
-    private final BiConsumer<Effect, Consumer<C>> effects;
+    private final BiConsumer<Effect, Consumer<Object>> effects;
     private final Consumer<R> onCommitted;
     private final List<Stored> log = new ArrayList<>();
     private @Nullable Leader leader;
@@ -54,14 +54,14 @@ public final class SimulatedCoordinator<C, R, P> {
 
     /**
      * @param bug the bug that applies to this coordinator
-     * @param effects starts an effect, and reports its result as a command
+     * @param effects starts an effect, and reports its result
      * @param onCommitted receives the committed records, except those of checkpoints
      */
     public SimulatedCoordinator(
             SimulatedNetwork network,
             CoordinatorType<C, R, P> type,
             RuntimeBug<R> bug,
-            BiConsumer<Effect, Consumer<C>> effects,
+            BiConsumer<Effect, Consumer<Object>> effects,
             Consumer<R> onCommitted) {
         this.network = network;
         this.type = type;
@@ -132,7 +132,17 @@ public final class SimulatedCoordinator<C, R, P> {
             afterCommit(
                     target,
                     bug.startsEffectsBeforeCommit(),
-                    () -> effects.accept(effect, result -> handle(target, result, reply -> {})));
+                    () -> effects.accept(effect, result -> onResult(target, result)));
+        }
+    }
+
+    @SuppressWarnings("unchecked")
+    private void onResult(Leader target, Object result) {
+        if (result instanceof Effect.Result it) {
+            network.trace(isLeader(target) ? type.topic() : "deposed", it);
+            apply(target, target.machine.effectEnded(it, network.nowMillis()));
+        } else {
+            handle(target, (C) result, reply -> {});
         }
     }
 

@@ -1,10 +1,20 @@
 package io.millrace.coordinator.route.state;
 
+import static io.millrace.coordinator.runtime.InvariantViolation.check;
+
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.RouteCommand;
+import io.millrace.coordinator.format.RouteReply;
+import io.millrace.coordinator.format.StoredRouteRecord;
+import io.millrace.coordinator.format.StoredRouteRecord.Definition;
+import io.millrace.coordinator.format.StoredRouteRecord.Progress;
+import io.millrace.coordinator.route.state.RouteState.Task;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
@@ -22,6 +32,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * The state machine of all routes of a cluster. A single instance makes the cycle check atomic.
@@ -29,8 +40,16 @@ import java.util.function.Function;
  * <p>Each source partition has at most one step in flight. A scan selects offsets, which are committed with a new write
  * number. A copy then writes them, and is repeated with the same number until it succeeds. A partition that is paused,
  * or whose step has failed or was denied, waits for the next tick.
+ *
+ * <pre>
+ *  SCAN ─▶ commit {pending offsets, number n} ─▶ COPY n ─▶ commit {nothing pending} ─▶ SCAN
+ * </pre>
+ *
+ * <p>After a failover between the two commits, the old and the new coordinator may both run COPY n. They write the same
+ * offsets to the same partitions, and each partition appends only the first batch that arrives (decision 050).
  */
-public final class RouteStateMachine implements CoordinatorStateMachine<RouteCommand, RouteRecord, RouteReply> {
+public final class RouteStateMachine
+        implements CoordinatorStateMachine<RouteCommand, KeyedRecord<StoredRouteRecord>, RouteReply> {
     static final int ROUTES_MAX = 100;
 
     /** Each source partition holds one of the runtime's 1,024 effects in flight. */
@@ -43,15 +62,22 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
 
     private record StepKey(String routeId, int partition) {}
 
+    /** By name. Invariant: the routes that have not failed form no cycle of topics. */
     private final NavigableMap<String, RouteState> routes = new TreeMap<>();
+
+    /** Invariant: each owner holds one slot for each of its routes. */
     private final Capacity routeSlots = new Capacity("routes", ROUTES_MAX);
+
+    /** Invariant: each owner holds one slot for each of its tasks and {@link #orphanedSteps}. */
     private final Capacity partitionSlots = new Capacity("route_partitions", SOURCE_PARTITIONS_MAX);
 
     /** The steps in flight of deleted routes. Each keeps its slot, or one owner could occupy all effects in flight. */
     private final Map<StepKey, Owner> orphanedSteps = new HashMap<>();
 
-    private final List<RouteRecord> records = new ArrayList<>();
+    // The output of the current decision.
+    private final List<KeyedRecord<StoredRouteRecord>> records = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
+
     private ClusterMetadata metadata = ClusterMetadata.EMPTY;
     private OptionalLong nextTickMillis = OptionalLong.empty();
     private volatile Load load = new Load(0, 0, List.of());
@@ -67,108 +93,117 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
     }
 
     /** Applies a record. Progress without a definition precedes a checkpoint in a truncated log, and is ignored. */
-    public void replay(RouteRecord record) {
-        countSlots(record.name(), -1);
-        apply(record);
-        countSlots(record.name(), 1);
+    public void replay(KeyedRecord<StoredRouteRecord> record) {
+        countSlots(record.key(), -1);
+        apply(record.key(), record.value());
+        countSlots(record.key(), 1);
     }
 
     private void countSlots(String name, long sign) {
         RouteState route = routes.get(name);
         if (route != null) {
-            routeSlots.add(route.definition.owner(), sign);
-            partitionSlots.add(route.definition.owner(), sign * route.tasks.size());
+            routeSlots.add(route.owner(), sign);
+            partitionSlots.add(route.owner(), sign * route.tasks.size());
         }
     }
 
-    private void apply(RouteRecord record) {
-        if (record instanceof RouteRecord.Defined defined) {
-            RouteState route = routes.computeIfAbsent(record.name(), name -> new RouteState(defined.route()));
-            route.definition = defined.route();
-            route.paused = defined.paused();
-        } else if (record instanceof RouteRecord.Progress progress) {
-            RouteState route = routes.get(record.name());
-            if (route != null) {
-                route.tasks.computeIfAbsent(progress.partition(), p -> new RouteState.Task(progress)).progress =
-                        progress;
+    private void apply(String name, StoredRouteRecord record) {
+        switch (record.getTypeCase()) {
+            case DEFINITION -> routes.computeIfAbsent(name, RouteState::new).definition = record.getDefinition();
+            case PROGRESS -> {
+                RouteState route = routes.get(name);
+                Progress progress = record.getProgress();
+                if (route != null) {
+                    route.tasks.computeIfAbsent(progress.getPartition(), p -> new Task()).progress = progress;
+                }
             }
-        } else if (record instanceof RouteRecord.Removed) {
-            routes.remove(record.name());
-        } else {
-            RouteState route = routes.computeIfAbsent(
-                    record.name(), name -> new RouteState(new RouteDefinition(name, "", "", 0, "", 0, "", RunAs.NONE)));
-            route.damaged = true;
-            route.failure = "the stored state is damaged; delete the route and create it again";
+            case DELETED -> routes.remove(name);
+            case DAMAGED -> {
+                RouteState route = routes.computeIfAbsent(name, RouteState::new);
+                route.damaged = true;
+                route.failure = "the stored state is damaged; delete the route and create it again";
+            }
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the record has no type");
         }
     }
 
     @Override
-    public Decision<RouteRecord, RouteReply> handle(RouteCommand command, long nowMillis) {
+    public Decision<KeyedRecord<StoredRouteRecord>, RouteReply> handle(RouteCommand command, long nowMillis) {
         RouteReply reply = execute(command);
         return new Decision<>(takeChange(nowMillis), reply, Optional.empty());
     }
 
     private RouteReply execute(RouteCommand command) {
-        if (command instanceof RouteCommand.Create create) {
-            return create(create);
-        } else if (command instanceof RouteCommand.Describe describe) {
-            RouteState route = routes.get(describe.name());
-            return route == null ? unknown(describe.name()) : route.summary(true);
-        } else if (command instanceof RouteCommand.SetPaused set) {
-            return withRoute(set.name(), set.id(), route -> {
-                append(new RouteRecord.Defined(route.definition, set.paused()));
-                route.tasks.values().forEach(task -> advance(route, task));
-                return route.summary(false);
-            });
-        } else if (command instanceof RouteCommand.TakeOver take) {
-            return withRoute(take.name(), take.id(), route -> takeOver(route, take.runAs()));
-        } else if (command instanceof RouteCommand.Delete delete) {
-            return withRoute(delete.name(), delete.id(), this::delete);
-        } else if (command instanceof RouteCommand.StepEnded ended) {
-            Optional.ofNullable(orphanedSteps.remove(new StepKey(ended.route().id(), ended.partition())))
-                    .ifPresent(owner -> partitionSlots.add(owner, -1));
-            return withRoute(ended.route().name(), ended.route().id(), route -> {
-                onStepEnded(route, Objects.requireNonNull(route.tasks.get(ended.partition())), ended.result());
-                return new RouteReply.Listed(List.of()); // the runtime discards it
-            });
-        }
-        return new RouteReply.Listed(
-                routes.values().stream().map(route -> route.summary(false)).toList());
+        return switch (command.getTypeCase()) {
+            case CREATE -> create(command.getName(), command.getCreate());
+            case DESCRIBE ->
+                found(Stream.ofNullable(routes.get(command.getName())).map(RouteState::summaryWithPartitions));
+            case LIST_ALL -> found(routes.values().stream().map(RouteState::summary));
+            case PAUSED -> withRoute(command, route -> setPaused(route, command.getPaused()));
+            case TAKE_OVER ->
+                withRoute(command, route -> takeOver(route, CommonMessages.decode(command.getTakeOver())));
+            case DELETE -> withRoute(command, this::delete);
+            case TYPE_NOT_SET -> rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator"));
+        };
     }
 
-    private RouteReply withRoute(String name, String id, Function<RouteState, RouteReply> action) {
-        RouteState route = routes.get(name);
-        return route == null || !route.definition.id().equals(id) ? unknown(name) : action.apply(route);
+    private RouteReply withRoute(RouteCommand command, Function<RouteState, RouteReply> action) {
+        return find(command.getName(), command.getId())
+                .map(action)
+                .orElseGet(() -> rejected(new ApiError.UnknownRoute(command.getName())));
     }
 
-    private static RouteReply unknown(String name) {
-        return new RouteReply.Rejected(new ApiError.UnknownRoute(name));
+    /** Returns empty also if another route has taken the name since the command or the step was created. */
+    private Optional<RouteState> find(String name, String id) {
+        return Optional.ofNullable(routes.get(name))
+                .filter(route -> route.definition.getId().equals(id));
     }
 
-    private RouteReply create(RouteCommand.Create create) {
-        RouteDefinition definition = create.route();
-        List<Long> startOffsets = create.startOffsets();
-        String name = definition.name();
+    private static RouteReply changed(RouteState route) {
+        return RouteReply.newBuilder().setChanged(route.summary()).build();
+    }
+
+    private static RouteReply found(Stream<RouteReply.Summary> summaries) {
+        var found = RouteReply.Found.newBuilder().addAllRoutes(summaries.toList());
+        return RouteReply.newBuilder().setFound(found).build();
+    }
+
+    public static RouteReply rejected(ApiError error) {
+        return RouteReply.newBuilder().setRejected(CommonMessages.encode(error)).build();
+    }
+
+    private RouteReply create(String name, RouteCommand.Create create) {
+        Definition definition = create.getDefinition();
         RouteState existing = routes.get(name);
         if (existing != null) {
-            return existing.definition.copiesSameRecordsAs(definition)
-                    ? existing.summary(false)
-                    : new RouteReply.Rejected(new ApiError.RouteAlreadyExists(name));
+            // A client repeats a creation whose outcome is unknown, and each attempt has a new id.
+            boolean isSame = existing.definition.getSourceId() == definition.getSourceId()
+                    && existing.definition.getTargetId() == definition.getTargetId()
+                    && existing.definition.getFilter().equals(definition.getFilter());
+            return isSame ? changed(existing) : rejected(new ApiError.RouteAlreadyExists(name));
         }
-        Optional<ApiError> full = checkSlots(create.imported() ? Owner.NONE : definition.owner(), startOffsets.size());
-        if (reaches(definition.targetId(), definition.sourceId(), new HashSet<>())) {
-            return refused("the route would form a cycle: records of topic " + definition.target()
-                    + " already reach topic " + definition.source());
+        Owner charged = create.getImported()
+                ? Owner.NONE
+                : RouteRecords.runAs(definition).owner();
+        Optional<ApiError> full = checkSlots(charged, create.getStartOffsetsCount());
+        if (reaches(definition.getTargetId(), definition.getSourceId(), new HashSet<>())) {
+            return rejected(new ApiError.PolicyViolation("the route would form a cycle: records of topic "
+                    + definition.getTarget() + " already reach topic " + definition.getSource()));
         } else if (full.isPresent()) {
-            return new RouteReply.Rejected(full.get());
+            return rejected(full.get());
         }
-        append(new RouteRecord.Defined(definition, create.paused()));
-        for (int partition = 0; partition < startOffsets.size(); partition++) {
-            append(RouteRecord.Progress.initial(name, partition, startOffsets.get(partition)));
-        }
+        append(name, RouteRecords.of(definition));
         RouteState route = Objects.requireNonNull(routes.get(name));
+        for (int partition = 0; partition < create.getStartOffsetsCount(); partition++) {
+            addPartition(route, partition, create.getStartOffsets(partition));
+        }
         reconcile(route);
-        return route.summary(false);
+        return changed(route);
+    }
+
+    private void addPartition(RouteState route, int partition, long startOffset) {
+        var progress = Progress.newBuilder().setPartition(partition).setNextOffset(startOffset);
+        append(route.name, RouteRecords.of(progress.build()));
     }
 
     private Optional<ApiError> checkSlots(Owner owner, int partitions) {
@@ -179,29 +214,38 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
                 .or(() -> partitionSlots.check(owner, partitions, new ApiError.PolicyViolation(noPartitions)));
     }
 
+    private RouteReply setPaused(RouteState route, boolean paused) {
+        Definition definition = route.definition.toBuilder().setPaused(paused).build();
+        append(route.name, RouteRecords.of(definition));
+        route.tasks.values().forEach(task -> advance(route, task));
+        return changed(route);
+    }
+
     private RouteReply takeOver(RouteState route, RunAs runAs) {
-        countSlots(route.definition.name(), -1);
+        // The route already holds its slots, which must not count twice.
+        countSlots(route.name, -1);
         Optional<ApiError> full = checkSlots(runAs.owner(), route.tasks.size());
-        countSlots(route.definition.name(), 1);
+        countSlots(route.name, 1);
         if (full.isPresent()) {
-            return new RouteReply.Rejected(full.get());
+            return rejected(full.get());
         }
-        append(new RouteRecord.Defined(route.definition.withRunAs(runAs), false));
+        Definition.Builder resumed = route.definition.toBuilder().setPaused(false);
+        append(route.name, RouteRecords.of(RouteRecords.withRunAs(resumed, runAs)));
         route.denial = "";
         reconcile(route);
-        return route.summary(false);
+        return changed(route);
     }
 
     private RouteReply delete(RouteState route) {
-        append(new RouteRecord.Removed(route.definition.name()));
-        Owner owner = route.definition.owner();
+        append(route.name, RouteRecords.DELETED);
+        Owner owner = route.owner();
         route.tasks.forEach((partition, task) -> {
             if (task.stepInFlight && !owner.exempt()) {
-                orphanedSteps.put(new StepKey(route.definition.id(), partition), owner);
+                orphanedSteps.put(new StepKey(route.definition.getId(), partition), owner);
                 partitionSlots.add(owner, 1);
             }
         });
-        return route.summary(false);
+        return changed(route);
     }
 
     /** Returns the error message for more than {@link #SOURCE_PARTITIONS_MAX} partitions. */
@@ -209,20 +253,30 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         return "routes would read " + partitions + " partitions; the limit is " + SOURCE_PARTITIONS_MAX;
     }
 
-    private static RouteReply refused(String problem) {
-        return new RouteReply.Rejected(new ApiError.PolicyViolation(problem));
-    }
-
     /** Paused routes count, because they can be resumed. */
     private boolean reaches(long fromTopic, long toTopic, Set<Long> visited) {
         return fromTopic == toTopic
                 || (visited.add(fromTopic)
                         && routes.values().stream()
-                                .filter(route -> !route.hasFailed() && route.definition.sourceId() == fromTopic)
-                                .anyMatch(route -> reaches(route.definition.targetId(), toTopic, visited)));
+                                .filter(route -> !route.hasFailed() && route.definition.getSourceId() == fromTopic)
+                                .anyMatch(route -> reaches(route.definition.getTargetId(), toTopic, visited)));
     }
 
-    private void onStepEnded(RouteState route, RouteState.Task task, StepResult result) {
+    @Override
+    public StateChange<KeyedRecord<StoredRouteRecord>, RouteReply> effectEnded(Effect.Result result, long nowMillis) {
+        RouteEffect.StepEnded ended = (RouteEffect.StepEnded) result;
+        String id = ended.step().route().getId();
+        int partition = ended.step().progress().getPartition();
+        Optional.ofNullable(orphanedSteps.remove(new StepKey(id, partition)))
+                .ifPresent(owner -> partitionSlots.add(owner, -1));
+        find(ended.step().name(), id).ifPresent(route -> onStepEnded(route, partition, ended.result()));
+        return takeChange(nowMillis);
+    }
+
+    /** After a denial or a failure, the partition stays idle until the next tick, which limits the rate of retries. */
+    private void onStepEnded(RouteState route, int partition, StepResult result) {
+        Task task = Objects.requireNonNull(route.tasks.get(partition));
+        check(task.stepInFlight, route.name, "only a step in flight can end");
         task.stepInFlight = false;
         if (result instanceof StepResult.Denied denied) {
             route.denial = denied.reason();
@@ -234,74 +288,67 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
             return;
         } else if (result instanceof StepResult.Measured measured) {
             task.endOffset = measured.endOffset();
-            if (route.paused && task.progress.pending().isEmpty()) {
+            if (route.definition.getPaused() && !task.hasPendingWrite()) {
                 task.problem = "";
             }
         } else if (result instanceof StepResult.Scanned scan) {
             task.problem = "";
             task.endOffset = scan.endOffset();
-            if (!route.paused && scan.nextOffset() > task.progress.nextOffset()) {
-                appendProgress(
-                        task.progress,
-                        scan.nextOffset(),
-                        scan.selected(),
-                        scan.rejections(),
-                        scan.targetPartitions(),
-                        scan.counts());
+            // A scan that was in flight at the pause is discarded, so that no write starts after the pause.
+            if (!route.definition.getPaused() && scan.nextOffset() > task.progress.getNextOffset()) {
+                recordScan(route, task, scan);
             }
-        } else {
+        } else if (result instanceof StepResult.Copied copied) {
             task.problem = "";
-            appendProgress(
-                    task.progress,
-                    task.progress.nextOffset(),
-                    List.of(),
-                    Map.of(),
-                    0,
-                    ((StepResult.Copied) result).counts());
+            Progress.Builder done = task.progress.toBuilder().clearPendingDeltas();
+            appendProgress(route, done.clearRejections().clearTargetPartitions(), copied.counts());
+        } else {
+            throw new IllegalStateException("unexpected result: " + result);
         }
         advance(route, task);
     }
 
-    private void appendProgress(
-            RouteRecord.Progress before,
-            long nextOffset,
-            List<Long> pending,
-            Map<Long, String> rejections,
-            int targetPartitions,
-            RouteCounts added) {
-        long number = before.writeNumber() + (pending.isEmpty() ? 0 : 1);
-        append(new RouteRecord.Progress(
-                before.name(),
-                before.partition(),
-                nextOffset,
-                number,
-                pending,
-                rejections,
-                targetPartitions,
-                before.counts().plus(added)));
+    /** Stores the new position and the intent in one record, so that a failover keeps both or neither. */
+    private void recordScan(RouteState route, Task task, StepResult.Scanned scan) {
+        check(!task.hasPendingWrite(), route.name, "a scan does not replace a pending write");
+        Progress.Builder next = RouteRecords.withPending(task.progress, scan.selected())
+                .setNextOffset(scan.nextOffset())
+                .putAllRejections(scan.rejections())
+                .setTargetPartitions(scan.targetPartitions());
+        if (!scan.selected().isEmpty()) {
+            check(scan.selected().get(0) >= task.position(), route.name, "no offset is selected twice");
+            next.setWriteNumber(task.progress.getWriteNumber() + 1);
+        }
+        appendProgress(route, next, scan.counts());
+    }
+
+    /** The metrics are updated by an effect, so that they count nothing that a failover discards. */
+    private void appendProgress(RouteState route, Progress.Builder next, RouteCounts added) {
+        append(route.name, RouteRecords.of(added.addTo(next)));
         if (!added.equals(RouteCounts.NONE)) {
             effects.add(new RouteEffect.Count(added));
         }
     }
 
     /** A paused route finishes its write, because the target recognizes a retry only for a limited time. */
-    private void advance(RouteState route, RouteState.Task task) {
-        if (!task.progress.pending().isEmpty()) {
+    private void advance(RouteState route, Task task) {
+        if (task.hasPendingWrite()) {
             startIfIdle(RouteEffect.Step.Kind.COPY, route, task);
-        } else if (!route.paused) {
+        } else if (!route.definition.getPaused()) {
             startIfIdle(RouteEffect.Step.Kind.SCAN, route, task);
         }
     }
 
-    private void startIfIdle(RouteEffect.Step.Kind kind, RouteState route, RouteState.Task task) {
+    private void startIfIdle(RouteEffect.Step.Kind kind, RouteState route, Task task) {
         if (!task.stepInFlight && !route.hasFailed()) {
             task.stepInFlight = true;
-            effects.add(new RouteEffect.Step(kind, route.definition, task.progress));
+            effects.add(new RouteEffect.Step(kind, route.name, route.definition, task.progress));
         }
     }
 
     @Override
-    public StateChange<RouteRecord, RouteReply> metadataChanged(ClusterMetadata current, long nowMillis) {
+    public StateChange<KeyedRecord<StoredRouteRecord>, RouteReply> metadataChanged(
+            ClusterMetadata current, long nowMillis) {
         metadata = current;
         routes.values().forEach(this::reconcile);
         return takeChange(nowMillis);
@@ -312,25 +359,26 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         if (route.hasFailed()) {
             return;
         }
-        RouteDefinition definition = route.definition;
-        int partitions = topic(definition.source(), definition.sourceId())
+        Definition definition = route.definition;
+        int partitions = topic(definition.getSource(), definition.getSourceId())
                 .map(TopicMetadata::partitionCount)
                 .orElse(0);
-        if (isDeleted(definition.source(), definition.sourceId())) {
+        if (isDeleted(definition.getSource(), definition.getSourceId())) {
             route.failure = "the source topic was deleted";
-        } else if (isDeleted(definition.target(), definition.targetId())) {
+        } else if (isDeleted(definition.getTarget(), definition.getTargetId())) {
             route.failure = "the target topic was deleted";
         } else if (partitions > SOURCE_PARTITIONS_MAX) {
             route.failure = tooManyPartitions(partitions);
         } else {
-            Owner owner = definition.owner();
+            Owner owner = route.owner();
             long allowed = owner.exempt() ? partitions : route.tasks.size() + partitionSlots.available(owner);
             route.overflow = allowed >= partitions
                     ? ""
                     : "the source has " + partitions + " partitions, but the owner's fair share covers only " + allowed
                             + "; delete another route";
             for (int partition = route.tasks.size(); partition < Math.min(partitions, allowed); partition++) {
-                append(RouteRecord.Progress.initial(definition.name(), partition, 0));
+                // The partition is newer than the route, so all of its records are copied.
+                addPartition(route, partition, 0);
             }
             route.tasks.values().forEach(task -> advance(route, task));
         }
@@ -350,8 +398,9 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         return nextTickMillis;
     }
 
+    /** Measures the idle partitions. A successful measurement also restarts one whose step has failed or was denied. */
     @Override
-    public StateChange<RouteRecord, RouteReply> expire(long nowMillis) {
+    public StateChange<KeyedRecord<StoredRouteRecord>, RouteReply> expire(long nowMillis) {
         if (nowMillis >= nextTickMillis.orElse(Long.MAX_VALUE)) {
             nextTickMillis = OptionalLong.empty();
             for (RouteState route : routes.values()) {
@@ -367,7 +416,7 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
                             .count(),
                     routes.values().stream()
                             .filter(RouteState::isDenied)
-                            .map(route -> route.definition.name())
+                            .map(route -> route.name)
                             .toList());
         }
         return takeChange(nowMillis);
@@ -378,23 +427,29 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         return progressWith((RouteEffect.Step) effect, index).isPresent();
     }
 
+    /** Removes one record from its write, and counts it as rejected. The write keeps its number. */
     @Override
-    public StateChange<RouteRecord, RouteReply> skip(Effect effect, int index, long nowMillis) {
+    public StateChange<KeyedRecord<StoredRouteRecord>, RouteReply> skip(Effect effect, int index, long nowMillis) {
         RouteEffect.Step step = (RouteEffect.Step) effect;
-        append(progressWith(step, index).orElseThrow().skipping(step.offsets().get(index)));
+        Progress before = progressWith(step, index).orElseThrow();
+        long offset = step.offsets().get(index);
+        List<Long> rest =
+                RouteRecords.pending(before).stream().filter(it -> it != offset).toList();
+        Progress.Builder next = RouteRecords.withPending(before, rest).removeRejections(offset);
+        String reason = "an operator skipped offset " + offset + " of partition " + before.getPartition();
+        append(step.name(), RouteRecords.of(new RouteCounts(0, 0, 1, 0, reason).addTo(next)));
         return takeChange(nowMillis);
     }
 
     /** Returns the current progress of a step's partition, if one of the step's records is still pending. */
-    private Optional<RouteRecord.Progress> progressWith(RouteEffect.Step step, int index) {
-        return Optional.ofNullable(routes.get(step.route().name()))
-                .filter(route -> !route.hasFailed()
-                        && route.definition.id().equals(step.route().id()))
-                .map(route -> route.tasks.get(step.progress().partition()))
+    private Optional<Progress> progressWith(RouteEffect.Step step, int index) {
+        return find(step.name(), step.route().getId())
+                .filter(route -> !route.hasFailed())
+                .map(route -> route.tasks.get(step.progress().getPartition()))
+                .filter(Task::hasPendingWrite)
                 .map(task -> task.progress)
-                .filter(it -> it.writeNumber() == step.progress().writeNumber()
-                        && !it.pending().isEmpty())
-                .filter(it -> it.pending().contains(step.offsets().get(index)));
+                .filter(it -> it.getWriteNumber() == step.progress().getWriteNumber())
+                .filter(it -> RouteRecords.pending(it).contains(step.offsets().get(index)));
     }
 
     @Override
@@ -402,30 +457,33 @@ public final class RouteStateMachine implements CoordinatorStateMachine<RouteCom
         return Optional.ofNullable(routes.higherKey(key));
     }
 
+    /** The definition comes first, because replay ignores progress without it. */
     @Override
-    public List<RouteRecord> snapshot(String key) {
-        List<RouteRecord> snapshot = new ArrayList<>();
+    public List<KeyedRecord<StoredRouteRecord>> snapshot(String key) {
+        List<KeyedRecord<StoredRouteRecord>> snapshot = new ArrayList<>();
         RouteState route = routes.get(key);
         if (route != null) {
-            snapshot.add(new RouteRecord.Defined(route.definition, route.paused));
-            route.tasks.values().forEach(task -> snapshot.add(task.progress));
+            snapshot.add(new KeyedRecord<>(key, RouteRecords.of(route.definition)));
+            route.tasks.values().forEach(task -> snapshot.add(new KeyedRecord<>(key, RouteRecords.of(task.progress))));
             if (route.damaged) {
-                snapshot.add(new RouteRecord.Damaged(key));
+                snapshot.add(new KeyedRecord<>(key, RouteRecords.DAMAGED));
             }
         }
         return snapshot;
     }
 
-    private void append(RouteRecord record) {
+    /** Changes the stored state in the same way as a load, so that the next coordinator reaches the same state. */
+    private void append(String name, StoredRouteRecord value) {
+        KeyedRecord<StoredRouteRecord> record = new KeyedRecord<>(name, value);
         replay(record);
         records.add(record);
     }
 
-    private StateChange<RouteRecord, RouteReply> takeChange(long nowMillis) {
+    private StateChange<KeyedRecord<StoredRouteRecord>, RouteReply> takeChange(long nowMillis) {
         if (nextTickMillis.isEmpty() && !routes.isEmpty()) {
             nextTickMillis = OptionalLong.of(nowMillis + TICK_MILLIS);
         }
-        StateChange<RouteRecord, RouteReply> change = new StateChange<>(records, List.of(), effects);
+        var change = new StateChange<KeyedRecord<StoredRouteRecord>, RouteReply>(records, List.of(), effects);
         records.clear();
         effects.clear();
         return change;

@@ -1,4 +1,4 @@
-/** The pure state machine of routes, with its commands, replies, records and effects. */
+/** The pure state machine of routes, with its effects and their results. */
 @NullMarked
 package io.millrace.coordinator.route.state;
 
