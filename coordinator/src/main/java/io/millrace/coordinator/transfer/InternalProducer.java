@@ -118,6 +118,7 @@ public final class InternalProducer {
         }
         TopicSettings settings = TopicSettings.of(topic.settings());
         long now = wallMillis.getAsLong();
+        // Each write has its own epoch and starts at sequence 0, so a new coordinator needs no sequence state.
         RecordBatchBuilder builder = new RecordBatchBuilder(
                         batchBytesMax - (int) ContentHashes.sizeBytes(messages.size()))
                 .producer(id.afterRecoveries(metadata.get().recoveryCount()).producerId(), id.epoch(), 0);
@@ -140,6 +141,7 @@ public final class InternalProducer {
                 .thenApply(reply -> result);
     }
 
+    /** Clamps instead of rejecting, because a record can become too old for the topic while its write is retried. */
     private static long acceptedTimestamp(long timestamp, TopicSettings settings, long now) {
         if (timestamp < 0 || settings.usesLogAppendTime()) {
             return now;

@@ -157,6 +157,7 @@ public final class PartitionReader {
                     } else if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof ApiError.OffsetOutOfRange range
                             && from < range.earliest()) {
+                        // Retention has overtaken the reader. The caller sees the gap in the log start offset.
                         selection.next = range.earliest();
                         return pool.submit(0, () -> fetch(partition, selection, 0, then));
                     }
@@ -185,6 +186,7 @@ public final class PartitionReader {
         long from = selection.next;
         boolean hasCapacity = selection.addAll(fetched.batches().batches());
         Long remaining = selection.wanted == null ? null : selection.wanted.ceiling(selection.next);
+        // Continue at the next wanted offset. A fetch without progress has reached the end of the readable log.
         if (hasCapacity && selection.next > from && remaining != null) {
             selection.next = remaining;
             return fetch(partition, selection, 0, then);
@@ -209,6 +211,8 @@ public final class PartitionReader {
         final int recordsMax;
         final int bytesMax;
         long bytes;
+
+        /** Invariant: each wanted record from the start of the read to below this offset is selected, or is gone. */
         long next;
 
         Selection(long next, @Nullable NavigableSet<Long> wanted, int recordsMax, int bytesMax) {
@@ -235,6 +239,7 @@ public final class PartitionReader {
         private boolean add(RecordCursor cursor, BatchStamp stamp) {
             while (cursor.next()) {
                 long offset = cursor.offset();
+                // A fetch returns whole batches, so the first one can start below the requested offset.
                 if (offset < next || (wanted != null && !wanted.contains(offset))) {
                     continue;
                 }

@@ -16,6 +16,8 @@ public final class TopicResolver {
     private record Index(long appliedIndex, Map<Long, TopicMetadata> byId) {}
 
     private final Supplier<ClusterMetadata> metadata;
+
+    /** A cache. A racing thread may store an older index, which is harmless because each call checks its version. */
     private volatile Index index = new Index(-1, Map.of());
 
     public TopicResolver(Supplier<ClusterMetadata> metadata) {
