@@ -4,8 +4,9 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.scheduler.SchedulerCoordinator;
-import io.millrace.coordinator.scheduler.state.MessageStatus;
+import io.millrace.coordinator.scheduler.state.IndexEntries;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Locale;
@@ -23,10 +24,8 @@ public final class SchedulerMeters implements SchedulerCoordinator.Observer {
 
     SchedulerMeters(MeterRegistry registry) {
         this.registry = registry;
-        for (MessageStatus status : MessageStatus.values()) {
-            if (status.isFinished()) {
-                finished.put(status, outcomeCounter(status.name().toLowerCase(Locale.ROOT)));
-            }
+        for (MessageStatus status : IndexEntries.OUTCOMES) {
+            finished.put(status, outcomeCounter(status.name().toLowerCase(Locale.ROOT)));
         }
         this.deleted = outcomeCounter("topic_deleted");
         this.lateness = Timer.builder("millrace.scheduler.lateness")

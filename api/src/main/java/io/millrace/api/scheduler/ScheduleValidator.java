@@ -8,8 +8,9 @@ import io.millrace.api.produce.RecordRules;
 import io.millrace.api.produce.TopicSettingsCache;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.coordinator.scheduler.SchedulerClient;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
+import io.millrace.coordinator.format.SchedulerCommand.Half;
+import io.millrace.coordinator.format.SchedulerCommand.NewMessage;
+import io.millrace.coordinator.scheduler.SchedulerClient.Submission;
 import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.Bytes;
@@ -51,19 +52,22 @@ public final class ScheduleValidator {
         this.requestBytesMax = requestBytesMax;
     }
 
-    List<SchedulerClient.Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
+    List<Submission> validate(TopicMetadata topic, List<DelayedMessage> messages) {
         TopicSettings settings = parsedSettings.of(topic);
         int bytesMax = settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
         return validate(topic, settings, messages, bytesMax, RecordLimits.HEADERS_MAX);
     }
 
     /** Ignores the limits and the topic's rules, which may have changed since the message was accepted. */
-    SchedulerClient.Submission validateRestored(TopicMetadata topic, DelayedMessage message) {
-        return validate(topic, TopicSettings.of(Map.of()), List.of(message), requestBytesMax, Integer.MAX_VALUE)
+    Submission validateRestored(TopicMetadata topic, DelayedMessage message, long id) {
+        Submission valid = validate(
+                        topic, TopicSettings.of(Map.of()), List.of(message), requestBytesMax, Integer.MAX_VALUE)
                 .get(0);
+        return new Submission(
+                valid.record(), valid.message().toBuilder().setRestoredId(id).build());
     }
 
-    private List<SchedulerClient.Submission> validate(
+    private List<Submission> validate(
             TopicMetadata topic, TopicSettings settings, List<DelayedMessage> messages, int bytesMax, int headersMax) {
         check(!topic.hasInternalName(), "topic", "clients cannot write to internal topics");
         checkRange("the number of messages", messages.size(), 1, MESSAGES_MAX);
@@ -74,7 +78,7 @@ public final class ScheduleValidator {
             throw new ApiError.MessageTooLarge("the request", totalBytes, requestBytesMax).asException();
         }
         int keylessPartition = ThreadLocalRandom.current().nextInt(topic.partitionCount());
-        List<SchedulerClient.Submission> valid = new ArrayList<>();
+        List<Submission> valid = new ArrayList<>();
         for (DelayedMessage message : messages) {
             boolean relative = message.hasDelayMillis();
             check(relative || message.hasDeliverAtMillis(), "messages", "each needs delay_millis or deliver_at_millis");
@@ -97,14 +101,20 @@ public final class ScheduleValidator {
             if (message.hasPartition()) {
                 partition = topics.partition(topic, message.getPartition()).partition();
             }
-            long millis = relative ? message.getDelayMillis() : message.getDeliverAtMillis();
             int chargedBytes = (int) sizeBytes + RecordLimits.headerOverheadBytes(headerCount);
-            valid.add(new SchedulerClient.Submission(record, chargedBytes, partition, relative, millis, 0));
+            NewMessage.Builder accepted =
+                    NewMessage.newBuilder().setPartition(partition).setSizeBytes(chargedBytes);
+            if (relative) {
+                accepted.setDelayMillis(message.getDelayMillis());
+            } else {
+                accepted.setDeliverAtMillis(message.getDeliverAtMillis());
+            }
+            valid.add(new Submission(record, accepted.build()));
         }
         return valid;
     }
 
-    static IndexEntry.Half half(PrepareMessageRequest request) {
+    static Half half(PrepareMessageRequest request) {
         int nameLengthMax = TopicName.LENGTH_MAX - DeadLetterHeaders.topicOf("").length();
         check(
                 request.getTopic().length() <= nameLengthMax,
@@ -118,7 +128,10 @@ public final class ScheduleValidator {
                 Integer.toUnsignedLong(intervalMillis),
                 CHECK_INTERVAL_MILLIS_MIN,
                 CHECK_INTERVAL_MILLIS_MAX);
-        return new IndexEntry.Half(request.getProducerGroup(), intervalMillis, 0);
+        return Half.newBuilder()
+                .setProducerGroup(request.getProducerGroup())
+                .setCheckIntervalMillis(intervalMillis)
+                .build();
     }
 
     /** Returns the identity of a request. It covers the content, so that a reused id cannot discard other messages. */

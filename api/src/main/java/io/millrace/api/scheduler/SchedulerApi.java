@@ -1,5 +1,7 @@
 package io.millrace.api.scheduler;
 
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isFinished;
+
 import io.millrace.api.group.GroupRequestValidator;
 import io.millrace.api.memory.ResponseMemoryPool;
 import io.millrace.api.metadata.TopicLookup;
@@ -7,12 +9,14 @@ import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.SchedulerCommand;
+import io.millrace.coordinator.format.SchedulerCommand.Half;
+import io.millrace.coordinator.format.SchedulerReply.Found;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.scheduler.ScheduledId;
 import io.millrace.coordinator.scheduler.SchedulerClient;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
-import io.millrace.coordinator.scheduler.state.MessageStatus;
-import io.millrace.coordinator.scheduler.state.SchedulerCommand;
-import io.millrace.coordinator.scheduler.state.SchedulerReply;
+import io.millrace.coordinator.scheduler.SchedulerClient.Submission;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
@@ -44,7 +48,7 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiFunction;
+import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
 
 /** The operations of SchedulerService, which {@code scheduler.proto} documents with their errors. Thread-safe. */
@@ -84,19 +88,18 @@ public final class SchedulerApi {
     public CompletionStage<ScheduleMessagesResponse> scheduleMessages(
             ScheduleMessagesRequest request, RequestContext caller) {
         TopicMetadata topic = authorized(caller, Operation.WRITE, request.getTopic());
-        List<SchedulerClient.Submission> messages = validator.validate(topic, request.getMessagesList());
+        List<Submission> messages = validator.validate(topic, request.getMessagesList());
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
         return schedulers
                 .store(topic, key, messages, Optional.empty(), access.owner(caller), timeouts.timeoutMillis(caller))
                 .thenApply(stored -> {
                     ScheduleMessagesResponse.Builder response = ScheduleMessagesResponse.newBuilder();
-                    long id = stored.firstId();
-                    for (SchedulerClient.Submission message : messages) {
+                    long id = stored.getFirstId();
+                    for (Submission submission : messages) {
                         response.addReceiptsBuilder()
                                 .setId(new ScheduledId(topic.name(), id++).toString())
-                                .setDeliverAtMillis(
-                                        message.millis() + (message.relative() ? stored.acceptedMillis() : 0));
+                                .setDeliverAtMillis(SchedulerStateMachine.dueMillis(submission.message(), stored));
                     }
                     return response.build();
                 });
@@ -104,36 +107,36 @@ public final class SchedulerApi {
 
     public CompletionStage<ScheduledMessage> prepareMessage(PrepareMessageRequest request, RequestContext caller) {
         TopicMetadata topic = authorizedProducer(caller, request.getTopic(), request.getProducerGroup());
-        IndexEntry.Half half = ScheduleValidator.half(request);
-        DelayedMessage.Builder message = DelayedMessage.newBuilder().setDelayMillis(half.checkIntervalMillis());
+        Half half = ScheduleValidator.half(request);
+        DelayedMessage.Builder message = DelayedMessage.newBuilder().setDelayMillis(half.getCheckIntervalMillis());
         if (request.hasRecord()) {
             message.setRecord(request.getRecord());
         }
         if (request.hasPartition()) {
             message.setPartition(request.getPartition());
         }
-        List<SchedulerClient.Submission> messages = validator.validate(topic, List.of(message.build()));
+        List<Submission> messages = validator.validate(topic, List.of(message.build()));
         UUID key = ScheduleValidator.requestKey(topic, request.getRequestId(), request);
         quotas.produce().require(caller.principal(), request.getSerializedSize());
         // The message is looked up, because a check may have decided it if this request is a retry.
         return schedulers
                 .store(topic, key, messages, Optional.of(half), access.owner(caller), timeouts.timeoutMillis(caller))
-                .thenCompose(stored -> call(topic, stored.firstId(), SchedulerCommand.Describe::new, caller))
+                .thenCompose(stored -> call(topic, stored.getFirstId(), SchedulerCommand.Builder::setDescribe, caller))
                 .thenApply(entry -> message(topic, entry).build());
     }
 
     public CompletionStage<ScheduledMessage> commitMessage(CommitMessageRequest request, RequestContext caller) {
-        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Commit::new, caller);
+        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Builder::setCommit, caller);
     }
 
     public CompletionStage<ScheduledMessage> cancelScheduledMessage(
             CancelScheduledMessageRequest request, RequestContext caller) {
-        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Cancel::new, caller);
+        return byId(request.getId(), Operation.WRITE, SchedulerCommand.Builder::setCancel, caller);
     }
 
     /** Describes a message without its record. */
     public CompletionStage<ScheduledMessage> describe(String id, RequestContext caller) {
-        return byId(id, Operation.DESCRIBE, SchedulerCommand.Describe::new, caller);
+        return byId(id, Operation.DESCRIBE, SchedulerCommand.Builder::setDescribe, caller);
     }
 
     /** @param account is charged for the record until the caller closes it */
@@ -144,9 +147,9 @@ public final class SchedulerApi {
         }
         ScheduledId id = authorizedId(caller, Operation.READ, request.getId());
         TopicMetadata topic = topics.topic(id.topic());
-        return call(topic, id.number(), SchedulerCommand.Describe::new, caller)
+        return call(topic, id.number(), SchedulerCommand.Builder::setDescribe, caller)
                 .thenCompose(entry -> {
-                    quotas.fetch().require(caller.principal(), entry.sizeBytes());
+                    quotas.fetch().require(caller.principal(), entry.getSizeBytes());
                     return withRecords(topic, List.of(entry), account);
                 })
                 .thenApply(messages -> messages.get(0));
@@ -160,11 +163,14 @@ public final class SchedulerApi {
         String token = request.getPageToken();
         long afterId =
                 token.isEmpty() ? 0 : ScheduledId.parse("page_token", token).number();
-        SchedulerCommand command = new SchedulerCommand.ListMessages(topic.id(), afterId, pageSize + 1);
+        SchedulerCommand.Builder command = SchedulerCommand.newBuilder();
+        command.getListMessagesBuilder().setAfterId(afterId).setLimit(pageSize + 1);
         return schedulers.find(topic, command, timeouts.timeoutMillis(caller)).thenApply(found -> {
-            var response = ListScheduledMessagesResponse.newBuilder().setTotal(found.total());
-            found.entries().stream().limit(pageSize).forEach(entry -> response.addMessages(message(topic, entry)));
-            if (found.entries().size() > pageSize) {
+            var response = ListScheduledMessagesResponse.newBuilder().setTotal(found.getTotal());
+            found.getEntriesList().stream()
+                    .limit(pageSize)
+                    .forEach(entry -> response.addMessages(message(topic, entry)));
+            if (found.getEntriesCount() > pageSize) {
                 response.setNextPageToken(response.getMessages(pageSize - 1).getId());
             }
             return response.build();
@@ -181,14 +187,14 @@ public final class SchedulerApi {
         return schedulers
                 .awaitChecks(topic, group, access.owner(caller), waitMillis, timeouts.timeoutMillis(caller, waitMillis))
                 .thenCompose(ended -> account.isClosed()
-                        ? CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0))
+                        ? CompletableFuture.completedFuture(Found.getDefaultInstance())
                         : schedulers.find(
                                 topic,
-                                new SchedulerCommand.TakeChecks(topic.id(), group),
+                                SchedulerCommand.newBuilder().setTakeChecks(group),
                                 timeouts.timeoutMillis(caller)))
                 .thenCompose(found -> {
                     authorizedProducer(caller, topic.name(), group); // the rights may have ended during the wait
-                    return withRecords(topic, found.entries(), account);
+                    return withRecords(topic, found.getEntriesList(), account);
                 })
                 .thenApply(messages -> PollMessageChecksResponse.newBuilder()
                         .addAllMessages(messages.stream()
@@ -221,14 +227,17 @@ public final class SchedulerApi {
     }
 
     /** @param group the producer group that must decide the messages, or empty if they only wait for their time */
-    private CompletionStage<SchedulerReply.Stored> restore(
+    private CompletionStage<?> restore(
             TopicMetadata topic, String group, List<ScheduledMessage> messages, RequestContext caller) {
-        Optional<IndexEntry.Half> half = Optional.empty();
+        Optional<Half> half = Optional.empty();
         if (!group.isEmpty()) {
             GroupRequestValidator.checkName("producer_group", group);
-            half = Optional.of(new IndexEntry.Half(group, RESTORED_CHECK_INTERVAL_MILLIS, 0));
+            half = Optional.of(Half.newBuilder()
+                    .setProducerGroup(group)
+                    .setCheckIntervalMillis(RESTORED_CHECK_INTERVAL_MILLIS)
+                    .build());
         }
-        Map<Long, SchedulerClient.Submission> byId = new TreeMap<>();
+        Map<Long, Submission> byId = new TreeMap<>();
         for (ScheduledMessage message : messages) {
             long id = ScheduledId.parse("id", message.getId()).number();
             ScheduleValidator.checkRange("id", id, 1, RESTORED_ID_MAX);
@@ -236,7 +245,7 @@ public final class SchedulerApi {
                     .setRecord(message.getRecord())
                     .setPartition(message.getPartition())
                     .setDeliverAtMillis(message.getDeliverAtMillis());
-            byId.put(id, validator.validateRestored(topic, delayed.build()).restoredAs(id));
+            byId.put(id, validator.validateRestored(topic, delayed.build(), id));
         }
         UUID key = ScheduleValidator.requestKey(
                 topic, "import-" + byId.keySet().iterator().next(), messages.get(0));
@@ -261,55 +270,55 @@ public final class SchedulerApi {
     }
 
     private CompletionStage<ScheduledMessage> byId(
-            String text, Operation operation, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
+            String text, Operation operation, ObjLongConsumer<SchedulerCommand.Builder> action, RequestContext caller) {
         ScheduledId id = authorizedId(caller, operation, text);
         TopicMetadata topic = topics.topic(id.topic());
-        return call(topic, id.number(), command, caller)
+        return call(topic, id.number(), action, caller)
                 .thenApply(entry -> message(topic, entry).build());
     }
 
-    /** @param command creates the command from the ids of the topic and the message */
+    /** @param action sets the command's type, with the id of the message */
     private CompletionStage<IndexEntry> call(
-            TopicMetadata topic, long id, BiFunction<Long, Long, SchedulerCommand> command, RequestContext caller) {
-        return schedulers
-                .find(topic, command.apply(topic.id(), id), timeouts.timeoutMillis(caller))
-                .thenApply(found -> {
-                    if (found.entries().isEmpty()) {
-                        throw new ApiError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString())
-                                .asException();
-                    }
-                    return found.entries().get(0);
-                });
+            TopicMetadata topic, long id, ObjLongConsumer<SchedulerCommand.Builder> action, RequestContext caller) {
+        SchedulerCommand.Builder command = SchedulerCommand.newBuilder();
+        action.accept(command, id);
+        return schedulers.find(topic, command, timeouts.timeoutMillis(caller)).thenApply(found -> {
+            if (found.getEntriesList().isEmpty()) {
+                throw new ApiError.UnknownScheduledMessage(new ScheduledId(topic.name(), id).toString()).asException();
+            }
+            return found.getEntries(0);
+        });
     }
 
     private CompletionStage<List<ScheduledMessage>> withRecords(
             TopicMetadata topic, List<IndexEntry> entries, ResponseMemoryPool.Account account) {
         List<IndexEntry> unfinished =
-                entries.stream().filter(entry -> !entry.status().isFinished()).toList();
+                entries.stream().filter(entry -> !isFinished(entry)).toList();
         if (!unfinished.isEmpty()) {
             account.newReservation()
-                    .resize(unfinished.stream().mapToLong(IndexEntry::sizeBytes).sum());
+                    .resize(unfinished.stream()
+                            .mapToLong(IndexEntry::getSizeBytes)
+                            .sum());
         }
         return schedulers.read(topic, unfinished).thenApply(records -> entries.stream()
                 .map(entry -> {
                     ScheduledMessage.Builder message = message(topic, entry);
-                    Optional.ofNullable(records.get(entry.id())).ifPresent(it -> message.setRecord(record(it)));
+                    Optional.ofNullable(records.get(entry.getId())).ifPresent(it -> message.setRecord(record(it)));
                     return message.build();
                 })
                 .toList());
     }
 
     private static ScheduledMessage.Builder message(TopicMetadata topic, IndexEntry entry) {
-        ScheduledMessage.Builder message = ScheduledMessage.newBuilder()
-                .setId(new ScheduledId(topic.name(), entry.id()).toString())
+        return ScheduledMessage.newBuilder()
+                .setId(new ScheduledId(topic.name(), entry.getId()).toString())
                 .setTopic(topic.name())
-                .setPartition(entry.partition())
-                .setState(state(entry.status()))
-                .setDeliverAtMillis(entry.dueMillis())
-                .setSizeBytes(entry.sizeBytes());
-        entry.half().ifPresent(half -> message.setProducerGroup(half.producerGroup())
-                .setChecks(half.checks()));
-        return message;
+                .setPartition(entry.getPartition())
+                .setState(state(entry.getStatus()))
+                .setDeliverAtMillis(entry.getDueMillis())
+                .setSizeBytes(entry.getSizeBytes())
+                .setProducerGroup(entry.getProducerGroup())
+                .setChecks(entry.getChecks());
     }
 
     private static ScheduledState state(MessageStatus status) {
@@ -321,6 +330,7 @@ public final class SchedulerApi {
             case CANCELLED -> ScheduledState.SCHEDULED_STATE_CANCELLED;
             case UNDECIDED, REJECTED, DEAD_LETTER -> ScheduledState.SCHEDULED_STATE_DEAD_LETTER;
             case LOST -> ScheduledState.SCHEDULED_STATE_LOST;
+            case UNRECOGNIZED -> ScheduledState.SCHEDULED_STATE_UNSPECIFIED;
         };
     }
 

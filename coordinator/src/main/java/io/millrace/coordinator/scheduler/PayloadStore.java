@@ -2,7 +2,7 @@ package io.millrace.coordinator.scheduler;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.transfer.PartitionReader;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionGateway;
@@ -92,7 +92,7 @@ public final class PayloadStore {
     CompletionStage<Map<Long, StoredRecord>> read(int partition, List<IndexEntry> entries) {
         PartitionKey key = target(partition).key();
         List<Long> offsets = entries.stream()
-                .map(IndexEntry::payloadOffset)
+                .map(IndexEntry::getPayloadOffset)
                 .distinct()
                 .sorted()
                 .toList();
@@ -106,9 +106,9 @@ public final class PayloadStore {
         return CompletableFuture.allOf(reads).thenApply(done -> {
             Map<Long, StoredRecord> byId = new HashMap<>();
             for (IndexEntry entry : entries) {
-                Optional.ofNullable(byOffset.get(entry.payloadOffset()))
-                        .flatMap(stored -> withoutTag(stored, entry.topicId()))
-                        .ifPresent(record -> byId.put(entry.id(), record));
+                Optional.ofNullable(byOffset.get(entry.getPayloadOffset()))
+                        .flatMap(stored -> withoutTag(stored, entry.getTopicId()))
+                        .ifPresent(record -> byId.put(entry.getId(), record));
             }
             return byId;
         });
@@ -136,9 +136,9 @@ public final class PayloadStore {
     CompletionStage<Map<Long, Long>> copy(int partition, List<IndexEntry> entries) {
         return read(partition, entries).thenCompose(records -> {
             Map<Long, List<Long>> idsByTopic = entries.stream()
-                    .filter(entry -> records.containsKey(entry.id()))
+                    .filter(entry -> records.containsKey(entry.getId()))
                     .collect(Collectors.groupingBy(
-                            IndexEntry::topicId, Collectors.mapping(IndexEntry::id, Collectors.toList())));
+                            IndexEntry::getTopicId, Collectors.mapping(IndexEntry::getId, Collectors.toList())));
             CompletionStage<Map<Long, Long>> moved = CompletableFuture.completedFuture(new HashMap<>());
             for (var topic : idsByTopic.entrySet()) {
                 List<Long> ids = topic.getValue();

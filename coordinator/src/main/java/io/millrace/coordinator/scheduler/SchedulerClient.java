@@ -2,12 +2,18 @@ package io.millrace.coordinator.scheduler;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.SchedulerCommand;
+import io.millrace.coordinator.format.SchedulerCommand.Half;
+import io.millrace.coordinator.format.SchedulerCommand.NewMessage;
+import io.millrace.coordinator.format.SchedulerReply;
+import io.millrace.coordinator.format.SchedulerReply.Found;
+import io.millrace.coordinator.format.SchedulerReply.Load;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.coordinator.runtime.CoordinatorJson;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
-import io.millrace.coordinator.scheduler.state.SchedulerCommand;
-import io.millrace.coordinator.scheduler.state.SchedulerReply;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.CapacityUsage;
@@ -16,8 +22,6 @@ import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.record.StoredRecord;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -35,14 +39,8 @@ public final class SchedulerClient {
             new CoordinatorJson<>(SchedulerCommand.class, SchedulerReply.class);
     private static final long LOAD_REFRESH_MILLIS = 1_000;
 
-    /** A validated message. See {@link SchedulerCommand.NewMessage}. */
-    public record Submission(
-            StoredRecord record, int sizeBytes, int partition, boolean relative, long millis, long restoredId) {
-        /** Returns a copy that keeps its id from a backup. A {@code restoredId} of 0 requests a new id. */
-        public Submission restoredAs(long id) {
-            return new Submission(record, sizeBytes, partition, relative, millis, id);
-        }
-    }
+    /** A validated message, whose payload offset is not set yet. */
+    public record Submission(StoredRecord record, NewMessage message) {}
 
     private final CoordinatorClient<SchedulerCommand, SchedulerReply> coordinators;
 
@@ -51,7 +49,10 @@ public final class SchedulerClient {
 
     private final PartitionGateway gateway;
     private final PayloadStore payloads;
-    private final Map<Integer, SchedulerReply.Load> loads = new ConcurrentHashMap<>();
+
+    /** The recent load by partition. It can be stale, so concurrent requests may exceed the cluster's limit. */
+    private final Map<Integer, Load> loads = new ConcurrentHashMap<>();
+
     private final AtomicLong refreshAtMillis = new AtomicLong(Long.MIN_VALUE);
 
     public SchedulerClient(
@@ -67,57 +68,67 @@ public final class SchedulerClient {
     }
 
     /** Stores all messages or none. A repeated request key returns the first result. */
-    public CompletionStage<SchedulerReply.Stored> store(
+    public CompletionStage<Request> store(
             TopicMetadata topic,
             UUID requestKey,
             List<Submission> messages,
-            Optional<IndexEntry.Half> half,
+            Optional<Half> half,
             Owner caller,
             long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         List<StoredRecord> records = messages.stream().map(Submission::record).toList();
         // The records stay in memory until the coordinator has responded.
         Runnable release = gateway.as(caller)
-                .hold(messages.stream().mapToInt(Submission::sizeBytes).sum());
+                .hold(messages.stream()
+                        .mapToInt(it -> it.message().getSizeBytes())
+                        .sum());
         return CompletableFuture.completedFuture(timeoutMillis)
                 .thenCompose(this::ensureTopics)
                 .thenCompose(index -> {
                     int partition = CoordinatorClient.partitionOf(topic.name(), index);
                     refreshLoads(index);
                     Capacity elsewhere = loadExcept(partition, 0);
+                    var store = SchedulerCommand.Store.newBuilder()
+                            .setKeyHigh(requestKey.getMostSignificantBits())
+                            .setKeyLow(requestKey.getLeastSignificantBits())
+                            .setLoadElsewhere(elsewhere.used())
+                            .setOwnElsewhere(elsewhere.heldBy(caller));
+                    half.ifPresent(store::setHalf);
+                    // The payloads are committed first, so that the index never refers to one that a crash has lost.
                     return payloads.append(partition, topic.id(), records, deadlineMillis)
-                            .thenApply(offsets -> new SchedulerCommand.Store(
-                                    topic.id(),
-                                    requestKey,
-                                    located(messages, offsets),
-                                    half,
-                                    elsewhere.used(),
-                                    elsewhere.heldBy(caller)))
-                            .thenCompose(command -> send(index, topic, command, caller, 0, deadlineMillis))
-                            .thenApply(stored -> {
+                            .thenCompose(offsets -> {
+                                for (int i = 0; i < messages.size(); i++) {
+                                    NewMessage message = messages.get(i).message();
+                                    store.addMessages(message.toBuilder().setPayloadOffset(offsets.get(i)));
+                                }
+                                var command = SchedulerCommand.newBuilder().setStore(store);
+                                return send(index, topic, command, caller, 0, deadlineMillis);
+                            })
+                            .thenApply(reply -> {
                                 addLoad(partition, caller, messages.size());
-                                return stored;
+                                return reply.getStored();
                             });
                 })
-                .thenApply(SchedulerReply.Stored.class::cast)
                 .whenComplete((stored, thrown) -> release.run());
     }
 
     /** Sends a command that returns entries. There are none if the cluster has never stored a message. */
-    public CompletionStage<SchedulerReply.Found> find(
-            TopicMetadata topic, SchedulerCommand command, long timeoutMillis) {
+    public CompletionStage<Found> find(TopicMetadata topic, SchedulerCommand.Builder command, long timeoutMillis) {
         return coordinators
                 .topic()
                 .map(index -> send(index, topic, command, Owner.NONE, 0, gateway.nowMillis() + timeoutMillis)
-                        .thenApply(SchedulerReply.Found.class::cast))
-                .orElseGet(() -> CompletableFuture.completedFuture(new SchedulerReply.Found(List.of(), 0)));
+                        .thenApply(SchedulerReply::getFound))
+                .orElseGet(() -> CompletableFuture.completedFuture(Found.getDefaultInstance()));
     }
 
     /** Completes when the producer group has checks, or when the wait ends. */
     public CompletionStage<?> awaitChecks(
             TopicMetadata topic, String group, Owner caller, long waitMillis, long timeoutMillis) {
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
-        SchedulerCommand command = new SchedulerCommand.AwaitChecks(topic.id(), group, UUID.randomUUID());
+        SchedulerCommand.Builder command = SchedulerCommand.newBuilder();
+        command.getAwaitChecksBuilder()
+                .setProducerGroup(group)
+                .setWaitKey(UUID.randomUUID().toString());
         return ensureTopics(timeoutMillis)
                 .thenCompose(index -> send(index, topic, command, caller, waitMillis, deadlineMillis));
     }
@@ -139,44 +150,24 @@ public final class SchedulerClient {
     private CompletionStage<SchedulerReply> send(
             TopicMetadata index,
             TopicMetadata topic,
-            SchedulerCommand command,
+            SchedulerCommand.Builder command,
             Owner caller,
             long waitMillis,
             long deadlineMillis) {
-        boolean writes = command instanceof SchedulerCommand.Store
-                || command instanceof SchedulerCommand.SkipIds
-                || command instanceof SchedulerCommand.Cancel
-                || command instanceof SchedulerCommand.Commit;
+        int partition = CoordinatorClient.partitionOf(topic.name(), index);
+        boolean writes = command.hasStore() || command.hasSkipIds() || command.hasCancel() || command.hasCommit();
         CommandKind kind = writes ? CommandKind.IDEMPOTENT_WRITE : CommandKind.READ;
         return coordinators
                 .as(caller)
-                .send(
-                        index,
-                        CoordinatorClient.partitionOf(topic.name(), index),
-                        command,
-                        kind,
-                        waitMillis,
-                        deadlineMillis)
-                .thenApply(reply -> {
-                    if (reply instanceof SchedulerReply.Rejected rejected) {
-                        throw rejected.error().asException();
-                    }
-                    return reply;
-                });
+                .send(index, partition, command.setTopicId(topic.id()).build(), kind, waitMillis, deadlineMillis)
+                .thenApply(SchedulerClient::unlessRejected);
     }
 
-    private static List<SchedulerCommand.NewMessage> located(List<Submission> messages, List<Long> offsets) {
-        List<SchedulerCommand.NewMessage> located = new ArrayList<>();
-        for (Submission it : messages) {
-            located.add(new SchedulerCommand.NewMessage(
-                    it.partition(),
-                    it.relative(),
-                    it.millis(),
-                    offsets.get(located.size()),
-                    it.sizeBytes(),
-                    it.restoredId()));
+    private static SchedulerReply unlessRejected(SchedulerReply reply) {
+        if (reply.hasRejected()) {
+            throw CommonMessages.decode(reply.getRejected()).asException();
         }
-        return located;
+        return reply;
     }
 
     /** Updates the loads in the background. An unreachable coordinator keeps its last value. */
@@ -184,9 +175,11 @@ public final class SchedulerClient {
         long dueMillis = refreshAtMillis.get();
         long nextMillis = gateway.nowMillis() + LOAD_REFRESH_MILLIS;
         if (gateway.nowMillis() >= dueMillis && refreshAtMillis.compareAndSet(dueMillis, nextMillis)) {
+            var command = SchedulerCommand.newBuilder().setGetLoad(SchedulerCommand.GetLoad.getDefaultInstance());
             IntStream.range(0, index.partitionCount()).forEach(partition -> coordinators
-                    .send(index, partition, new SchedulerCommand.GetLoad(), CommandKind.READ, 0, nextMillis)
-                    .thenAccept(reply -> loads.put(partition, (SchedulerReply.Load) reply)));
+                    .send(index, partition, command.build(), CommandKind.READ, 0, nextMillis)
+                    .thenAccept(
+                            reply -> loads.put(partition, unlessRejected(reply).getLoad())));
         }
     }
 
@@ -200,9 +193,9 @@ public final class SchedulerClient {
     private void addLoad(int partition, Owner caller, long messages) {
         if (!caller.exempt()) {
             loads.compute(partition, (key, load) -> {
-                Map<String, Long> byAccount = new HashMap<>(load == null ? Map.of() : load.byAccount());
-                byAccount.merge(caller.account(), messages, Long::sum);
-                return new SchedulerReply.Load(messages + (load == null ? 0 : load.weight()), byAccount);
+                Load.Builder sum = load == null ? Load.newBuilder() : load.toBuilder();
+                sum.putByAccount(caller.account(), sum.getByAccountOrDefault(caller.account(), 0) + messages);
+                return sum.setWeight(sum.getWeight() + messages).build();
             });
         }
     }
@@ -211,8 +204,8 @@ public final class SchedulerClient {
         Capacity sum = new Capacity(SchedulerStateMachine.CAPACITY, pendingMax);
         loads.forEach((other, load) -> {
             if (other != partition) {
-                long total = sum.used() + load.weight();
-                load.byAccount().forEach((account, weight) -> sum.add(Owner.ofAccount(account), weight));
+                long total = sum.used() + load.getWeight();
+                load.getByAccountMap().forEach((account, weight) -> sum.add(Owner.ofAccount(account), weight));
                 sum.add(Owner.NONE, total - sum.used());
             }
         });
@@ -221,9 +214,9 @@ public final class SchedulerClient {
 
     /** Sends {@link SchedulerCommand.SkipIds} to the topic's coordinator. */
     public CompletionStage<?> skipIds(TopicMetadata topic, long timeoutMillis) {
+        var command = SchedulerCommand.newBuilder().setSkipIds(SchedulerCommand.SkipIds.getDefaultInstance());
         long deadlineMillis = gateway.nowMillis() + timeoutMillis;
         return ensureTopics(timeoutMillis)
-                .thenCompose(
-                        index -> send(index, topic, new SchedulerCommand.SkipIds(), Owner.NONE, 0, deadlineMillis));
+                .thenCompose(index -> send(index, topic, command, Owner.NONE, 0, deadlineMillis));
     }
 }

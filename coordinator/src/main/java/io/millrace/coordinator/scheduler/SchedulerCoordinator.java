@@ -1,17 +1,20 @@
 package io.millrace.coordinator.scheduler;
 
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isHalf;
+
+import io.millrace.coordinator.format.SchedulerCommand;
+import io.millrace.coordinator.format.SchedulerReply;
+import io.millrace.coordinator.format.StoredSchedulerRecord;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.CoordinatorType;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.RecordCodec;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
-import io.millrace.coordinator.scheduler.state.MessageStatus;
 import io.millrace.coordinator.scheduler.state.SchedulerClock;
-import io.millrace.coordinator.scheduler.state.SchedulerCommand;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
-import io.millrace.coordinator.scheduler.state.SchedulerRecord;
-import io.millrace.coordinator.scheduler.state.SchedulerReply;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.scheduler.state.SchedulerTable;
 import io.millrace.node.error.ApiError;
@@ -25,10 +28,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The definition of the scheduler for the coordinator runtime. Thread-safe. */
-public final class SchedulerCoordinator implements CoordinatorType<SchedulerCommand, SchedulerRecord, SchedulerReply> {
+public final class SchedulerCoordinator
+        implements CoordinatorType<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> {
     private static final Logger LOG = LoggerFactory.getLogger(SchedulerCoordinator.class);
     private static final int HISTORY_MAX = 20_000;
-    private static final SchedulerRecordCodec RECORDS = new SchedulerRecordCodec();
 
     /** The receiver of durable outcomes. */
     public interface Observer {
@@ -67,8 +70,8 @@ public final class SchedulerCoordinator implements CoordinatorType<SchedulerComm
     }
 
     @Override
-    public RecordCodec<SchedulerRecord> records() {
-        return RECORDS;
+    public RecordCodec<KeyedRecord<StoredSchedulerRecord>> records() {
+        return SchedulerTable.CODEC;
     }
 
     @Override
@@ -78,16 +81,16 @@ public final class SchedulerCoordinator implements CoordinatorType<SchedulerComm
 
     @Override
     public SchedulerReply rejected(ApiError error) {
-        return new SchedulerReply.Rejected(error);
+        return SchedulerStateMachine.rejected(error);
     }
 
     @Override
-    public Loader<SchedulerCommand, SchedulerRecord, SchedulerReply> newLoader() {
+    public Loader<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> newLoader() {
         SchedulerTable table = new SchedulerTable(HISTORY_MAX);
         return new Loader<>() {
             @Override
-            public void replay(SchedulerRecord record) {
-                table.apply(record);
+            public void replay(KeyedRecord<StoredSchedulerRecord> record) {
+                table.apply(record.value());
             }
 
             @Override
@@ -100,12 +103,13 @@ public final class SchedulerCoordinator implements CoordinatorType<SchedulerComm
     }
 
     @Override
-    public void onUnloaded(CoordinatorStateMachine<SchedulerCommand, SchedulerRecord, SchedulerReply> machine) {
+    public void onUnloaded(
+            CoordinatorStateMachine<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> machine) {
         loaded.remove((SchedulerStateMachine) machine);
     }
 
     @Override
-    public CompletionStage<Optional<SchedulerCommand>> perform(Effect effect, int partition) {
+    public CompletionStage<Optional<Effect.Result>> perform(Effect effect, int partition) {
         if (effect instanceof SchedulerEffect.ReportFinished it) {
             it.entries().forEach(this::report);
         } else if (effect instanceof SchedulerEffect.ReportDeleted it) {
@@ -120,17 +124,18 @@ public final class SchedulerCoordinator implements CoordinatorType<SchedulerComm
         return CompletableFuture.completedFuture(Optional.empty());
     }
 
+    /** The state machine repeats a write itself, because its payloads may move and its messages may be skipped. */
     @Override
-    public Optional<SchedulerCommand> failureCommand(Effect effect, Throwable cause) {
+    public Optional<Effect.Result> failureCommand(Effect effect, Throwable cause) {
         return effect instanceof SchedulerEffect.Write write
                 ? Optional.of(SchedulerEffects.failed(write, cause))
                 : Optional.empty();
     }
 
     private void report(IndexEntry entry) {
-        observer.onFinished(entry.status());
-        if (entry.status() == MessageStatus.DELIVERED && entry.half().isEmpty()) {
-            observer.onDelayedDelivery(Math.max(0, clock.lowerMillis() - entry.dueMillis()));
+        observer.onFinished(entry.getStatus());
+        if (entry.getStatus() == MessageStatus.DELIVERED && !isHalf(entry)) {
+            observer.onDelayedDelivery(Math.max(0, clock.lowerMillis() - entry.getDueMillis()));
         }
     }
 }

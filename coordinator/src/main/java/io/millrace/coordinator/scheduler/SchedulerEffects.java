@@ -1,13 +1,15 @@
 package io.millrace.coordinator.scheduler;
 
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isHalf;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.needsDeadLetter;
+
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.runtime.CoordinatorObserver;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.coordinator.runtime.Effect;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
-import io.millrace.coordinator.scheduler.state.MessageStatus;
-import io.millrace.coordinator.scheduler.state.SchedulerCommand;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
 import io.millrace.coordinator.share.DeadLetterTopics;
 import io.millrace.coordinator.transfer.InternalProducer;
@@ -57,7 +59,7 @@ public final class SchedulerEffects {
         this.deadLetterTopics = new DeadLetterTopics(metadata, controller);
     }
 
-    CompletionStage<Optional<SchedulerCommand>> perform(Effect effect, int partition) {
+    CompletionStage<Optional<Effect.Result>> perform(Effect effect, int partition) {
         if (effect instanceof SchedulerEffect.Write it) {
             return CompletableFuture.completedFuture(it.entries())
                     .thenCompose(entries -> payloads.read(partition, entries))
@@ -65,50 +67,55 @@ public final class SchedulerEffects {
                     .thenApply(Optional::of);
         } else if (effect instanceof SchedulerEffect.Copy it) {
             return payloads.copy(partition, it.entries())
-                    .thenApply(offsets -> Optional.of(new SchedulerCommand.Copied(it.entries(), offsets)));
+                    .thenApply(offsets -> Optional.of(new SchedulerEffect.Copied(it.entries(), offsets)));
         } else if (effect instanceof SchedulerEffect.ReportLost it) {
             IndexEntry entry = it.entry();
-            LOG.error("Scheduled message {} of the topic with id {} has lost its payload", entry.id(), entry.topicId());
+            LOG.error(
+                    "Scheduled message {} of the topic with id {} has lost its payload",
+                    entry.getId(),
+                    entry.getTopicId());
             observer.onUnreadable(
                     TopicName.SCHEDULER_PAYLOADS,
                     partition,
-                    entry.payloadOffset(),
+                    entry.getPayloadOffset(),
                     CoordinatorSettings.Unreadable.LOST_PAYLOAD);
             return CompletableFuture.completedFuture(Optional.empty());
+        } else if (effect instanceof SchedulerEffect.Truncate it) {
+            return payloads.truncate(partition, it.offset()).thenApply(done -> Optional.empty());
         }
-        return payloads.truncate(partition, ((SchedulerEffect.Truncate) effect).offset())
-                .thenApply(done -> Optional.empty());
+        throw new IllegalStateException("unexpected effect: " + effect);
     }
 
-    private CompletionStage<SchedulerCommand> write(SchedulerEffect.Write write, Map<Long, StoredRecord> records) {
+    private CompletionStage<Effect.Result> write(SchedulerEffect.Write write, Map<Long, StoredRecord> records) {
         List<IndexEntry> entries = write.entries();
         Set<Long> missing = entries.stream()
-                .filter(entry -> !records.containsKey(entry.id()))
-                .map(IndexEntry::payloadOffset)
+                .filter(entry -> !records.containsKey(entry.getId()))
+                .map(IndexEntry::getPayloadOffset)
                 .collect(Collectors.toSet());
         if (!missing.isEmpty()) {
-            return CompletableFuture.completedFuture(new SchedulerCommand.Written(write.number(), Set.of(), missing));
+            // Writing the others would use up the number, and the partition would then discard the complete retry.
+            return CompletableFuture.completedFuture(new SchedulerEffect.Written(write.number(), Set.of(), missing));
         }
         IndexEntry first = entries.get(0);
         List<StoredRecord> messages =
-                entries.stream().map(IndexEntry::id).map(records::get).toList();
-        WriteId id = new WriteId("scheduler/" + first.topicId(), write.number());
+                entries.stream().map(IndexEntry::getId).map(records::get).toList();
+        WriteId id = new WriteId("scheduler/" + first.getTopicId(), write.number());
         // The topic's rules are not checked again. They can change, and all attempts must write the same messages.
-        CompletionStage<WriteResult> written = first.status().needsDeadLetter()
+        CompletionStage<WriteResult> written = needsDeadLetter(first)
                 ? writeDeadLetters(id, entries, messages)
-                : producer.write(id, new PartitionKey(first.topicId(), first.partition()), messages);
+                : producer.write(id, new PartitionKey(first.getTopicId(), first.getPartition()), messages);
         return written.thenApply(result -> {
             if (result.status() == WriteResult.Status.TOPIC_DELETED) {
                 throw new IllegalStateException("the topic was deleted");
-            } else if (first.status().needsDeadLetter()
+            } else if (needsDeadLetter(first)
                     && entries.size() == 1
                     && !result.rejected().isEmpty()) {
                 throw new DeadLetterRejected(result.reason());
             }
             Set<Long> rejected = result.rejected().keySet().stream()
-                    .map(index -> entries.get(index).id())
+                    .map(index -> entries.get(index).getId())
                     .collect(Collectors.toSet());
-            return new SchedulerCommand.Written(write.number(), rejected, missing);
+            return new SchedulerEffect.Written(write.number(), rejected, missing);
         });
     }
 
@@ -116,7 +123,7 @@ public final class SchedulerEffects {
             WriteId id, List<IndexEntry> entries, List<StoredRecord> messages) {
         ClusterMetadata current = metadata.get();
         TopicMetadata source = current.topics().values().stream()
-                .filter(topic -> topic.id() == entries.get(0).topicId())
+                .filter(topic -> topic.id() == entries.get(0).getTopicId())
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException("the topic is unknown"));
         List<StoredRecord> letters = IntStream.range(0, entries.size())
@@ -130,26 +137,26 @@ public final class SchedulerEffects {
         // The original headers cannot forge a share group's dead letter, because only the last ones identify that.
         BiConsumer<String, Object> add = (name, value) -> headers.add(new Header(name, Bytes.utf8(value.toString())));
         add.accept("dlq.original.topic", topic);
-        add.accept("dlq.original.partition", entry.partition());
-        add.accept("dlq.scheduled.id", new ScheduledId(topic, entry.id()));
+        add.accept("dlq.original.partition", entry.getPartition());
+        add.accept("dlq.scheduled.id", new ScheduledId(topic, entry.getId()));
         add.accept(
                 "dlq.failure.reason",
-                entry.status() == MessageStatus.UNDECIDED
+                entry.getStatus() == MessageStatus.UNDECIDED
                         ? "the half message was neither committed nor rolled back"
                         : "the topic rejected the message");
-        entry.half().ifPresent(half -> {
-            add.accept("dlq.producer.group", half.producerGroup());
-            add.accept("dlq.retry.count", half.checks());
-        });
+        if (isHalf(entry)) {
+            add.accept("dlq.producer.group", entry.getProducerGroup());
+            add.accept("dlq.retry.count", entry.getChecks());
+        }
         return new StoredRecord(0, RecordBatch.NO_TIMESTAMP, record.key(), record.value(), headers);
     }
 
     /** A rejected dead letter leaves its write, so that it does not hold back the later ones. */
-    static SchedulerCommand failed(SchedulerEffect.Write write, Throwable cause) {
+    static Effect.Result failed(SchedulerEffect.Write write, Throwable cause) {
         return cause instanceof DeadLetterRejected
-                ? new SchedulerCommand.Written(
-                        write.number(), Set.of(write.entries().get(0).id()), Set.of())
-                : new SchedulerCommand.WriteFailed(write.number());
+                ? new SchedulerEffect.Written(
+                        write.number(), Set.of(write.entries().get(0).getId()), Set.of())
+                : new SchedulerEffect.WriteFailed(write.number());
     }
 
     private static final class DeadLetterRejected extends IllegalStateException {

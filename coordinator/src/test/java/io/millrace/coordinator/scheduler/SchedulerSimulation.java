@@ -1,15 +1,21 @@
 package io.millrace.coordinator.scheduler;
 
+import static io.millrace.coordinator.scheduler.SchedulerCommands.half;
+import static io.millrace.coordinator.scheduler.SchedulerCommands.load;
+import static io.millrace.coordinator.scheduler.SchedulerCommands.on;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.needsDeadLetter;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.coordinator.format.SchedulerCommand;
+import io.millrace.coordinator.format.SchedulerCommand.NewMessage;
+import io.millrace.coordinator.format.SchedulerReply;
+import io.millrace.coordinator.format.StoredSchedulerRecord;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.runtime.Effect;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
-import io.millrace.coordinator.scheduler.state.MessageStatus;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.scheduler.state.SchedulerClock;
-import io.millrace.coordinator.scheduler.state.SchedulerCommand;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
-import io.millrace.coordinator.scheduler.state.SchedulerRecord;
-import io.millrace.coordinator.scheduler.state.SchedulerReply;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.simulation.RuntimeBug;
 import io.millrace.coordinator.simulation.SimulatedCoordinator;
@@ -25,7 +31,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -65,7 +70,8 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
     }
 
     private final SimulatedNetwork network;
-    private final SimulatedCoordinator<SchedulerCommand, SchedulerRecord, SchedulerReply> coordinator;
+    private final SimulatedCoordinator<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply>
+            coordinator;
     private final Random random;
     private final Bug bug;
     private final NavigableMap<Long, Integer> payloads = new TreeMap<>();
@@ -122,7 +128,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         submit();
         network.runFor(4_000);
         sent.forEach(SchedulerSimulation::verify);
-        assertThat(coordinator.inspect(new SchedulerCommand.GetLoad())).isEqualTo(new SchedulerReply.Load(0, Map.of()));
+        assertThat(coordinator.inspect(SchedulerCommands.GET_LOAD)).isEqualTo(load(0, Map.of()));
         assertThat(payloads).as("garbage").isEmpty();
     }
 
@@ -132,7 +138,9 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         if (status == MessageStatus.CANCELLED || message.unwritable) {
             assertThat(message.written).as("cancelled").isEmpty();
         } else {
-            boolean dead = status.needsDeadLetter() || status == MessageStatus.DEAD_LETTER;
+            boolean dead = status == MessageStatus.UNDECIDED
+                    || status == MessageStatus.REJECTED
+                    || status == MessageStatus.DEAD_LETTER;
             assertThat(message.written).as("lost").contains(dead ? MessageStatus.UNDECIDED : MessageStatus.DELIVERING);
         }
     }
@@ -153,15 +161,19 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
 
     private void store(int token, boolean relative, long millis) {
         Sent message = sent.get(token);
-        var command = new SchedulerCommand.Store(
-                message.topicId,
-                new UUID(0, token),
-                List.of(new SchedulerCommand.NewMessage(token % 2, relative, millis, appendPayload(token), 50_000)),
-                message.half ? Optional.of(new IndexEntry.Half("g", 200, 0)) : Optional.empty(),
-                0,
-                0);
+        var added = NewMessage.newBuilder()
+                .setPartition(token % 2)
+                .setPayloadOffset(appendPayload(token))
+                .setSizeBytes(50_000);
+        var store = SchedulerCommand.Store.newBuilder()
+                .setKeyLow(token)
+                .addMessages(relative ? added.setDelayMillis(millis) : added.setDeliverAtMillis(millis));
+        if (message.half) {
+            store.setHalf(half(200));
+        }
+        SchedulerCommand command = on(message.topicId).setStore(store).build();
         call(command, () -> store(token, relative, millis), reply -> {
-            message.id = ((SchedulerReply.Stored) reply).firstId();
+            message.id = reply.getStored().getFirstId();
             if (random.nextInt(4) < (message.half ? 3 : 1)) {
                 boolean commit = message.half && random.nextBoolean();
                 network.within(1_500, () -> decide(message, commit));
@@ -173,12 +185,13 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         message.commitSent = commit;
         call(
                 commit
-                        ? new SchedulerCommand.Commit(message.topicId, message.id)
-                        : new SchedulerCommand.Cancel(message.topicId, message.id),
+                        ? on(message.topicId).setCommit(message.id).build()
+                        : on(message.topicId).setCancel(message.id).build(),
                 () -> decide(message, commit),
                 reply -> {
-                    message.decision = ((SchedulerReply.Found) reply)
-                            .entries().stream().map(IndexEntry::status).findFirst();
+                    message.decision = reply.getFound().getEntriesList().stream()
+                            .map(IndexEntry::getStatus)
+                            .findFirst();
                     assertThat(message.decision).as("unknown").isPresent();
                 });
     }
@@ -187,38 +200,36 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         network.<SchedulerReply>call(
                 SimulatedNetwork.Delivery.REPEATED,
                 respond -> coordinator.read(command, respond),
-                result -> result.filter(reply -> !(reply instanceof SchedulerReply.Rejected))
-                        .ifPresentOrElse(onReply, retry));
+                result -> result.filter(reply -> !reply.hasRejected()).ifPresentOrElse(onReply, retry));
     }
 
-    private boolean isForgotten(SchedulerRecord record) {
-        return record instanceof SchedulerRecord.Entries it
-                ? bug == Bug.FORGET_CANCELLATION
-                        && it.entries().size() == 1
-                        && it.entries().get(0).status() == MessageStatus.CANCELLED
-                : bug == Bug.FORGET_REQUESTS && record instanceof SchedulerRecord.Request;
+    private boolean isForgotten(KeyedRecord<StoredSchedulerRecord> record) {
+        List<IndexEntry> entries = record.value().getEntries().getEntriesList();
+        return entries.size() == 1
+                ? bug == Bug.FORGET_CANCELLATION && entries.get(0).getStatus() == MessageStatus.CANCELLED
+                : bug == Bug.FORGET_REQUESTS && record.value().hasRequest();
     }
 
     // Effects.
 
-    private void perform(Effect effect, Consumer<SchedulerCommand> report) {
+    private void perform(Effect effect, Consumer<Effect.Result> report) {
         if (effect instanceof SchedulerEffect.Truncate it) {
             payloads.headMap(it.offset(), bug == Bug.TRUNCATE_TOO_FAR).clear();
         } else if (effect instanceof SchedulerEffect.Copy it) {
             copies++;
             Map<Long, Long> offsets = new TreeMap<>();
-            read(it.entries()).forEach((entry, token) -> offsets.put(entry.id(), appendPayload(token)));
-            report.accept(new SchedulerCommand.Copied(it.entries(), offsets));
+            read(it.entries()).forEach((entry, token) -> offsets.put(entry.getId(), appendPayload(token)));
+            report.accept(new SchedulerEffect.Copied(it.entries(), offsets));
         } else if (effect instanceof SchedulerEffect.Write it) {
             Set<Long> missing = missing(it);
             if (skipUnwritableLater(it)) {
-                report.accept(new SchedulerCommand.WriteFailed(it.number()));
+                report.accept(new SchedulerEffect.WriteFailed(it.number()));
             } else if (sometimes(6)) {
                 later(() -> write(it));
-                report.accept(new SchedulerCommand.WriteFailed(it.number()));
+                report.accept(new SchedulerEffect.WriteFailed(it.number()));
             } else {
                 write(it);
-                report.accept(new SchedulerCommand.Written(it.number(), Set.of(), missing));
+                report.accept(new SchedulerEffect.Written(it.number(), Set.of(), missing));
             }
         }
     }
@@ -235,7 +246,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
 
     private Set<Long> missing(SchedulerEffect.Write write) {
         return write.entries().stream()
-                .map(IndexEntry::payloadOffset)
+                .map(IndexEntry::getPayloadOffset)
                 .filter(offset -> !payloads.containsKey(offset))
                 .collect(Collectors.toSet());
     }
@@ -243,7 +254,7 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
     private void write(SchedulerEffect.Write write) {
         List<IndexEntry> entries = new ArrayList<>(write.entries());
         IndexEntry first = entries.get(0);
-        String target = first.topicId() + "/" + (first.status().needsDeadLetter() ? -1 : first.partition());
+        String target = first.getTopicId() + "/" + (needsDeadLetter(first) ? -1 : first.getPartition());
         long number = bug == Bug.RETRY_WITH_NEW_NUMBER ? ++sequence : write.number();
         if (number <= lastWrites.getOrDefault(target, 0L)
                 || (bug != Bug.WRITE_WITHOUT_MOVED_PAYLOADS && !missing(write).isEmpty())) {
@@ -256,24 +267,24 @@ final class SchedulerSimulation implements SchedulerClock, SchedulerCoordinator.
         read(entries).forEach((entry, token) -> {
             Sent message = sent.get(token);
             assertThat(message.written).as("duplicate").isEmpty();
-            message.written = Optional.of(entry.status());
+            message.written = Optional.of(entry.getStatus());
             if (message.half) {
-                assertThat(message.commitSent || entry.status().needsDeadLetter())
+                assertThat(message.commitSent || needsDeadLetter(entry))
                         .as("not committed")
                         .isTrue();
             } else {
                 assertThat(now()).as("early").isGreaterThanOrEqualTo(message.earliestMillis);
-                assertThat(lastIds.merge(target + "@" + entry.dueMillis(), entry.id(), Math::max))
+                assertThat(lastIds.merge(target + "@" + entry.getDueMillis(), entry.getId(), Math::max))
                         .as("order")
-                        .isEqualTo(entry.id());
+                        .isEqualTo(entry.getId());
             }
         });
     }
 
     private Map<IndexEntry, Integer> read(List<IndexEntry> entries) {
         Map<IndexEntry, Integer> tokens = new LinkedHashMap<>();
-        entries.forEach(entry ->
-                Optional.ofNullable(payloads.get(entry.payloadOffset())).ifPresent(token -> tokens.put(entry, token)));
+        entries.forEach(entry -> Optional.ofNullable(payloads.get(entry.getPayloadOffset()))
+                .ifPresent(token -> tokens.put(entry, token)));
         return tokens;
     }
 

@@ -1,33 +1,43 @@
 package io.millrace.coordinator.scheduler;
 
+import static io.millrace.coordinator.scheduler.SchedulerCommands.half;
+import static io.millrace.coordinator.scheduler.SchedulerCommands.load;
+import static io.millrace.coordinator.scheduler.SchedulerCommands.on;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.SchedulerCommand;
+import io.millrace.coordinator.format.SchedulerCommand.Half;
+import io.millrace.coordinator.format.SchedulerCommand.NewMessage;
+import io.millrace.coordinator.format.SchedulerReply;
+import io.millrace.coordinator.format.StoredSchedulerRecord;
+import io.millrace.coordinator.format.StoredSchedulerRecord.Counters;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
-import io.millrace.coordinator.scheduler.state.IndexEntry;
-import io.millrace.coordinator.scheduler.state.MessageStatus;
 import io.millrace.coordinator.scheduler.state.SchedulerClock;
-import io.millrace.coordinator.scheduler.state.SchedulerCommand;
 import io.millrace.coordinator.scheduler.state.SchedulerEffect;
-import io.millrace.coordinator.scheduler.state.SchedulerRecord;
-import io.millrace.coordinator.scheduler.state.SchedulerReply;
 import io.millrace.coordinator.scheduler.state.SchedulerStateMachine;
 import io.millrace.coordinator.scheduler.state.SchedulerTable;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
+import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class SchedulerStateMachineTest implements SchedulerClock {
     private static final long TOPIC = 1;
-    private static final Optional<IndexEntry.Half> HALF = Optional.of(new IndexEntry.Half("g", 100, 0));
+    private static final Optional<Half> HALF = Optional.of(half(100));
 
     private final SchedulerStateMachine machine =
             new SchedulerStateMachine(new SchedulerTable(2), new SchedulerStateMachine.Limits(100, 1_000, 1), this, 0);
@@ -55,7 +65,7 @@ class SchedulerStateMachineTest implements SchedulerClock {
         advance(1);
 
         for (int i = 0; i < 2; i++) {
-            handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(), Set.of()));
+            end(new SchedulerEffect.Written(lastWrite().number(), Set.of(), Set.of()));
         }
 
         assertThat(effects).extracting(Effect::tenant).contains("User:bob");
@@ -63,8 +73,11 @@ class SchedulerStateMachineTest implements SchedulerClock {
 
     @Test
     void unknownIdIsReportedOnlyAfterACommit() {
-        assertThat(machine.handle(new SchedulerCommand.Cancel(TOPIC, 1), now).records())
-                .containsExactly(new SchedulerRecord.Counters(0, 0));
+        assertThat(machine.handle(on(TOPIC).setCancel(1).build(), now).records())
+                .map(KeyedRecord::value)
+                .containsExactly(StoredSchedulerRecord.newBuilder()
+                        .setCounters(Counters.getDefaultInstance())
+                        .build());
     }
 
     @Test
@@ -76,8 +89,7 @@ class SchedulerStateMachineTest implements SchedulerClock {
             machine.handle(request(0, 100, Optional.empty(), 0), new Owner("User:eve", false), now);
         }
         assertThat(machine.handle(request, bob, now).reply()).isEqualTo(first);
-        assertThat(handle(new SchedulerCommand.GetLoad()))
-                .isEqualTo(new SchedulerReply.Load(6, Map.of("User:bob", 1L, "User:eve", 5L)));
+        assertThat(handle(SchedulerCommands.GET_LOAD)).isEqualTo(load(6, Map.of("User:bob", 1L, "User:eve", 5L)));
     }
 
     @Test
@@ -85,60 +97,63 @@ class SchedulerStateMachineTest implements SchedulerClock {
         store(0, 100);
         store(0, 100);
         advance(99);
-        assertThat(status(new SchedulerCommand.Cancel(TOPIC, 1))).containsExactly(MessageStatus.CANCELLED);
+        assertThat(status(on(TOPIC).setCancel(1).build())).containsExactly(MessageStatus.CANCELLED);
         advance(1);
-        assertThat(status(new SchedulerCommand.Cancel(TOPIC, 2))).containsExactly(MessageStatus.DELIVERING);
-        assertThat(lastWrite().entries()).extracting(IndexEntry::id).containsExactly(2L);
+        assertThat(status(on(TOPIC).setCancel(2).build())).containsExactly(MessageStatus.DELIVERING);
+        assertThat(lastWrite().entries()).extracting(IndexEntry::getId).containsExactly(2L);
     }
 
     @Test
     void halfMessageIsCheckedFiveTimesAndThenDeadLettered() {
         handle(request(0, 100, HALF, 0));
         for (int check = 0; check < 5; check++) {
-            UUID waitKey = new UUID(1, check);
-            assertThat(machine.handle(new SchedulerCommand.AwaitChecks(TOPIC, "g", waitKey), now)
+            String waitKey = "wait " + check;
+            var await = SchedulerCommand.AwaitChecks.newBuilder()
+                    .setProducerGroup("g")
+                    .setWaitKey(waitKey);
+            assertThat(machine.handle(on(TOPIC).setAwaitChecks(await).build(), now)
                             .deferral())
                     .isPresent();
             // A long outage uses up only one check.
             assertThat(advance(5_000).completions())
                     .extracting(StateChange.Completion::waitKey)
                     .containsExactly(waitKey);
-            assertThat(status(new SchedulerCommand.TakeChecks(TOPIC, "other"))).isEmpty();
-            assertThat(status(new SchedulerCommand.TakeChecks(TOPIC, "g"))).containsExactly(MessageStatus.PREPARED);
-            assertThat(status(new SchedulerCommand.TakeChecks(TOPIC, "g"))).isEmpty();
+            assertThat(status(on(TOPIC).setTakeChecks("other").build())).isEmpty();
+            assertThat(status(on(TOPIC).setTakeChecks("g").build())).containsExactly(MessageStatus.PREPARED);
+            assertThat(status(on(TOPIC).setTakeChecks("g").build())).isEmpty();
         }
         advance(100);
-        assertThat(status(new SchedulerCommand.Commit(TOPIC, 1))).containsExactly(MessageStatus.UNDECIDED);
+        assertThat(status(on(TOPIC).setCommit(1).build())).containsExactly(MessageStatus.UNDECIDED);
     }
 
     @Test
     void rejectedMessageStaysUntilItsDeadLetterIsWritten() {
         store(0, 0);
-        handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(1L), Set.of()));
-        handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(1L), Set.of()));
+        end(new SchedulerEffect.Written(lastWrite().number(), Set.of(1L), Set.of()));
+        end(new SchedulerEffect.Written(lastWrite().number(), Set.of(1L), Set.of()));
         assertThat(machine.pending()).isOne();
         advance(60_000);
-        handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(), Set.of()));
-        assertThat(status(new SchedulerCommand.Describe(TOPIC, 1))).containsExactly(MessageStatus.DEAD_LETTER);
+        end(new SchedulerEffect.Written(lastWrite().number(), Set.of(), Set.of()));
+        assertThat(status(on(TOPIC).setDescribe(1).build())).containsExactly(MessageStatus.DEAD_LETTER);
     }
 
     @Test
     void failedAttemptFreesItsSlotForAnotherPartition() {
         IntStream.rangeClosed(0, 32).forEach(partition -> store(partition, 0));
-        assertThat(lastWrite().entries().get(0).partition()).isEqualTo(31);
-        handle(new SchedulerCommand.WriteFailed(lastWrite().number()));
-        assertThat(lastWrite().entries().get(0).partition()).isEqualTo(32);
+        assertThat(lastWrite().entries().get(0).getPartition()).isEqualTo(31);
+        end(new SchedulerEffect.WriteFailed(lastWrite().number()));
+        assertThat(lastWrite().entries().get(0).getPartition()).isEqualTo(32);
     }
 
     @Test
     void retriesTakeNoSlotsFromOtherPartitions() {
         for (int partition = 0; partition < 40; partition++) {
             store(partition, 0);
-            handle(new SchedulerCommand.WriteFailed(lastWrite().number()));
+            end(new SchedulerEffect.WriteFailed(lastWrite().number()));
         }
         advance(250);
         store(99, 0);
-        assertThat(lastWrite().entries().get(0).partition()).isEqualTo(99);
+        assertThat(lastWrite().entries().get(0).getPartition()).isEqualTo(99);
     }
 
     @Test
@@ -146,18 +161,20 @@ class SchedulerStateMachineTest implements SchedulerClock {
         store(0, 0);
         for (int id = 2; id <= 5; id++) {
             store(0, 100);
-            handle(new SchedulerCommand.Cancel(TOPIC, id));
+            handle(on(TOPIC).setCancel(id).build());
         }
         SchedulerEffect.Write write = lastWrite();
         assertThat(advance(1_000).effects()).contains(new SchedulerEffect.Copy(write.entries()));
-        handle(new SchedulerCommand.Copied(write.entries(), Map.of(1L, 5L)));
+        end(new SchedulerEffect.Copied(write.entries(), Map.of(1L, 5L)));
         assertThat(advance(1_000).effects()).containsExactly(new SchedulerEffect.Truncate(5));
 
-        handle(new SchedulerCommand.Written(write.number(), Set.of(), Set.of(0L)));
+        end(new SchedulerEffect.Written(write.number(), Set.of(), Set.of(0L)));
         assertThat(lastWrite().number()).isEqualTo(write.number());
-        assertThat(lastWrite().entries()).extracting(IndexEntry::payloadOffset).containsExactly(5L);
+        assertThat(lastWrite().entries())
+                .extracting(IndexEntry::getPayloadOffset)
+                .containsExactly(5L);
 
-        handle(new SchedulerCommand.Written(write.number(), Set.of(), Set.of(5L)));
+        end(new SchedulerEffect.Written(write.number(), Set.of(), Set.of(5L)));
         assertThat(effects)
                 .contains(new SchedulerEffect.ReportLost(lastWrite().entries().get(0)));
     }
@@ -171,25 +188,25 @@ class SchedulerStateMachineTest implements SchedulerClock {
         assertThat(machine.metadataChanged(ClusterMetadata.EMPTY.skip(TOPIC), now)
                         .effects())
                 .contains(new SchedulerEffect.ReportDeleted(TOPIC, 2));
-        handle(new SchedulerCommand.Written(lastWrite().number(), Set.of(), Set.of()));
-        assertThat(store(0, 0)).isInstanceOf(SchedulerReply.Rejected.class);
-        assertThat(handle(new SchedulerCommand.GetLoad())).isEqualTo(new SchedulerReply.Load(0, Map.of()));
+        end(new SchedulerEffect.Written(lastWrite().number(), Set.of(), Set.of()));
+        assertThat(store(0, 0)).matches(SchedulerReply::hasRejected);
+        assertThat(handle(SchedulerCommands.GET_LOAD)).isEqualTo(load(0, Map.of()));
     }
 
     @Test
     void limitIncludesTheOtherCoordinators() {
-        assertThat(handle(request(0, 100, HALF, 96))).isInstanceOf(SchedulerReply.Stored.class);
+        assertThat(handle(request(0, 100, HALF, 96))).matches(SchedulerReply::hasStored);
         assertThat(handle(request(0, 100, Optional.empty(), 96)))
-                .isEqualTo(new SchedulerReply.Rejected(new ApiError.TooManyScheduledMessages(100)));
+                .isEqualTo(SchedulerStateMachine.rejected(new ApiError.TooManyScheduledMessages(100)));
     }
 
     @Test
     void invalidOrUnknownTimeIsRejected() {
-        assertThat(store(0, SchedulerStateMachine.DELAY_MILLIS_MAX)).isInstanceOf(SchedulerReply.Stored.class);
-        assertThat(store(0, SchedulerStateMachine.DELAY_MILLIS_MAX + 1)).isInstanceOf(SchedulerReply.Rejected.class);
-        assertThat(store(0, -1)).isInstanceOf(SchedulerReply.Rejected.class);
+        assertThat(store(0, SchedulerStateMachine.DELAY_MILLIS_MAX)).matches(SchedulerReply::hasStored);
+        assertThat(store(0, SchedulerStateMachine.DELAY_MILLIS_MAX + 1)).matches(SchedulerReply::hasRejected);
+        assertThat(store(0, -1)).matches(SchedulerReply::hasRejected);
         now = 0;
-        assertThat(store(0, 1)).isInstanceOf(SchedulerReply.Rejected.class);
+        assertThat(store(0, 1)).matches(SchedulerReply::hasRejected);
     }
 
     @Test
@@ -197,40 +214,105 @@ class SchedulerStateMachineTest implements SchedulerClock {
         store(0, 1_000_000);
         for (int id = 2; id <= 5; id++) {
             store(0, 100);
-            handle(new SchedulerCommand.Cancel(TOPIC, id));
+            handle(on(TOPIC).setCancel(id).build());
         }
-        assertThat(status(new SchedulerCommand.Describe(TOPIC, 3))).isEmpty();
-        assertThat(status(new SchedulerCommand.Describe(TOPIC, 4))).containsExactly(MessageStatus.CANCELLED);
+        assertThat(status(on(TOPIC).setDescribe(3).build())).isEmpty();
+        assertThat(status(on(TOPIC).setDescribe(4).build())).containsExactly(MessageStatus.CANCELLED);
         var copy = (SchedulerEffect.Copy) advance(1_000).effects().get(0);
-        handle(new SchedulerCommand.Copied(copy.entries(), Map.of(1L, 5L)));
+        end(new SchedulerEffect.Copied(copy.entries(), Map.of(1L, 5L)));
         assertThat(advance(1_000).effects()).containsExactly(new SchedulerEffect.Truncate(5));
         offset = -1;
-        assertThat(store(0, 0)).isInstanceOf(SchedulerReply.Rejected.class);
+        assertThat(store(0, 0)).matches(SchedulerReply::hasRejected);
     }
 
-    private SchedulerCommand request(int partition, long delayMillis, Optional<IndexEntry.Half> half, long elsewhere) {
-        var message = new SchedulerCommand.NewMessage(partition, true, delayMillis, offset++, 100);
-        return new SchedulerCommand.Store(TOPIC, new UUID(0, offset), List.of(message), half, elsewhere, 0);
+    @Test
+    void storedBytesAreStable() {
+        offset = 5;
+        var records = new ArrayList<>(machine.handle(request(3, 100, HALF, 0), new Owner("e", false), now)
+                .records());
+        records.add(machine.snapshot("c").get(0));
+
+        assertThat(records).map(KeyedRecord::key).containsOnly("index");
+        assertThat(records)
+                .map(record -> HexFormat.of().formatHex(record.value().toByteArray()))
+                .containsExactly(
+                        "1212110600000000000000180120e807c2020165",
+                        "22021006",
+                        "0a1a0a18080110011803200128cc08380540644a01675064c2020165",
+                        "1a020801");
+    }
+
+    @Test
+    void entryWithAnUnknownStatusOrWithoutItsProducerGroupIsMalformed() {
+        for (int status : List.of(99, MessageStatus.PREPARED_VALUE)) {
+            Bytes value = Bytes.wrap(
+                    recordOf(IndexEntry.newBuilder().setStatusValue(status)).toByteArray());
+            assertThatThrownBy(() -> SchedulerTable.CODEC.decode("index", value))
+                    .isInstanceOf(IllegalArgumentException.class);
+        }
+        assertThat(SchedulerTable.CODEC.damaged("index").value().hasEntries()).isTrue();
+    }
+
+    @Test
+    void deliveringAMessageThatCanStillBeCancelledViolatesAnInvariant() {
+        SchedulerTable table = new SchedulerTable(2);
+        table.apply(recordOf(IndexEntry.newBuilder()
+                .setId(1)
+                .setStatus(MessageStatus.PENDING)
+                .setNumber(7)));
+        var broken = new SchedulerStateMachine(table, new SchedulerStateMachine.Limits(100, 1_000, 1), this, 0);
+        broken.expire(now);
+
+        assertThatThrownBy(() -> broken.effectEnded(new SchedulerEffect.Written(7, Set.of(), Set.of()), now))
+                .isInstanceOf(InvariantViolation.class);
+    }
+
+    @Test
+    void unknownCommandIsRejected() {
+        assertThat(handle(on(TOPIC).build())).matches(SchedulerReply::hasRejected);
+    }
+
+    private static StoredSchedulerRecord recordOf(IndexEntry.Builder entry) {
+        return StoredSchedulerRecord.newBuilder()
+                .setEntries(StoredSchedulerRecord.Entries.newBuilder().addEntries(entry))
+                .build();
+    }
+
+    private SchedulerCommand request(int partition, long delayMillis, Optional<Half> half, long elsewhere) {
+        var message = NewMessage.newBuilder()
+                .setPartition(partition)
+                .setDelayMillis(delayMillis)
+                .setPayloadOffset(offset++)
+                .setSizeBytes(100);
+        var store = SchedulerCommand.Store.newBuilder()
+                .setKeyLow(offset)
+                .addMessages(message)
+                .setLoadElsewhere(elsewhere);
+        half.ifPresent(store::setHalf);
+        return on(TOPIC).setStore(store).build();
     }
 
     private SchedulerReply store(int partition, long delayMillis) {
         return handle(request(partition, delayMillis, Optional.empty(), 0));
     }
 
-    /** Passes the command and the reply through their format between brokers. */
     private SchedulerReply handle(SchedulerCommand command) {
-        var json = SchedulerClient.MESSAGES;
-        var decision = machine.handle(json.decodeCommand(json.encodeCommand(command)), now);
+        var decision = machine.handle(command, now);
         effects.addAll(decision.change().effects());
-        return json.decodeReply(json.encodeReply(decision.reply()));
+        return decision.reply();
+    }
+
+    private void end(Effect.Result result) {
+        effects.addAll(machine.effectEnded(result, now).effects());
     }
 
     private List<MessageStatus> status(SchedulerCommand command) {
-        return ((SchedulerReply.Found) handle(command))
-                .entries().stream().map(IndexEntry::status).toList();
+        return handle(command).getFound().getEntriesList().stream()
+                .map(IndexEntry::getStatus)
+                .toList();
     }
 
-    private StateChange<SchedulerRecord, SchedulerReply> advance(long millis) {
+    private StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> advance(long millis) {
         now += millis;
         var change = machine.expire(now);
         effects.addAll(change.effects());

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.scheduler.state;
 
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.transfer.model.WriteId;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +21,7 @@ final class Batches {
         List<IndexEntry> batch = new ArrayList<>();
         long bytes = 0;
         for (IndexEntry entry : entries) {
-            bytes += entry.sizeBytes();
+            bytes += entry.getSizeBytes();
             if (batch.size() == countMax || !condition.test(entry) || (bytes > BYTES_MAX && !batch.isEmpty())) {
                 break;
             }
@@ -30,6 +31,6 @@ final class Batches {
     }
 
     static long sizeBytes(List<IndexEntry> entries) {
-        return entries.stream().mapToLong(IndexEntry::sizeBytes).sum();
+        return entries.stream().mapToLong(IndexEntry::getSizeBytes).sum();
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.coordinator.scheduler.state;
 
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.HashMap;
@@ -7,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.TreeSet;
-import java.util.UUID;
 import java.util.function.Predicate;
 
 /**
@@ -27,20 +27,25 @@ final class CheckQueue {
         }
 
         static Producers of(IndexEntry entry) {
-            return new Producers(entry.topicId(), entry.half().orElseThrow().producerGroup());
+            return new Producers(entry.getTopicId(), entry.getProducerGroup());
         }
     }
 
-    private record Waiter(Producers producers, UUID waitKey, long untilMillis) {}
+    private record Waiter(Producers producers, String waitKey, long untilMillis) {}
 
-    private final NavigableSet<IndexEntry> prepared = new TreeSet<>(IndexEntry.BY_TIME);
+    /** Invariant: exactly the PREPARED entries, by the time of their next check. */
+    private final NavigableSet<IndexEntry> prepared = new TreeSet<>(IndexEntries.BY_TIME);
+
+    /** The checks that no producer has taken. Invariant: each set is a non-empty subset of {@link #prepared}. */
     private final Map<Producers, NavigableSet<IndexEntry>> open = new HashMap<>();
+
+    /** Oldest first. A wait may have ended already, in which case the runtime drops its completion. */
     private final ArrayDeque<Waiter> waiters = new ArrayDeque<>();
 
     void add(IndexEntry entry) {
         prepared.add(entry);
-        if (entry.half().orElseThrow().checks() > 0) {
-            open.computeIfAbsent(Producers.of(entry), key -> new TreeSet<>(IndexEntry.BY_TIME))
+        if (entry.getChecks() > 0) {
+            open.computeIfAbsent(Producers.of(entry), key -> new TreeSet<>(IndexEntries.BY_TIME))
                     .add(entry);
         }
     }
@@ -52,7 +57,7 @@ final class CheckQueue {
 
     /** Returns the cluster time of the next check, or {@code Long.MAX_VALUE}. */
     long nextMillis() {
-        return prepared.isEmpty() ? Long.MAX_VALUE : prepared.first().dueMillis();
+        return prepared.isEmpty() ? Long.MAX_VALUE : prepared.first().getDueMillis();
     }
 
     IndexEntry next() {
@@ -71,7 +76,7 @@ final class CheckQueue {
     }
 
     /** Adds a waiter. At the limit, the oldest one is dropped, and finds its checks when its wait ends. */
-    void await(Producers producers, UUID waitKey, long nowMillis) {
+    void await(Producers producers, String waitKey, long nowMillis) {
         while (!waiters.isEmpty()
                 && (waiters.size() >= WAITERS_MAX || waiters.getFirst().untilMillis() < nowMillis)) {
             waiters.removeFirst();
@@ -80,9 +85,9 @@ final class CheckQueue {
     }
 
     /** Removes the waiters whose group has checks, and returns their keys. */
-    List<UUID> wake() {
+    List<String> wake() {
         Predicate<Waiter> ready = waiter -> hasChecks(waiter.producers());
-        List<UUID> keys = waiters.stream().filter(ready).map(Waiter::waitKey).toList();
+        List<String> keys = waiters.stream().filter(ready).map(Waiter::waitKey).toList();
         waiters.removeIf(ready);
         return keys;
     }

@@ -1,5 +1,10 @@
 package io.millrace.coordinator.scheduler.state;
 
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isInWrite;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.needsDeadLetter;
+
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.runtime.InvariantViolation;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -23,17 +28,31 @@ import java.util.function.Consumer;
 final class DeliveryQueues {
     private static final int ATTEMPTS_MAX = 32;
     private static final long ATTEMPT_BYTES_MAX = 2 << 20;
+
+    /** The partition number in the key of a topic's queue of dead letters. */
     private static final int DEAD_LETTERS = -1;
+
     private static final Comparator<TargetQueue> BY_TIME =
             Comparator.<TargetQueue>comparingLong(queue -> queue.readyMillis).thenComparing(queue -> queue.target);
 
     private static final class TargetQueue {
         final PartitionKey target;
-        final NavigableSet<IndexEntry> waiting = new TreeSet<>(IndexEntry.BY_TIME);
-        final NavigableSet<IndexEntry> writing = new TreeSet<>(IndexEntry.BY_TIME);
+        final NavigableSet<IndexEntry> waiting = new TreeSet<>(IndexEntries.BY_TIME);
+
+        /**
+         * The messages of the unfinished write. No waiting message gets a number until this is empty: after a higher
+         * number, the partition would discard the retry of a lower one.
+         */
+        final NavigableSet<IndexEntry> writing = new TreeSet<>(IndexEntries.BY_TIME);
+
         boolean inFlight;
+
+        /** When the unfinished write may be repeated, or 0 if the latest attempt did not fail. */
         long retryMillis;
+
+        /** The sort key. Invariant: it changes only while the queue is in no sorted set. */
         long readyMillis;
+
         String tenant = "";
 
         TargetQueue(PartitionKey target) {
@@ -41,11 +60,14 @@ final class DeliveryQueues {
         }
 
         NavigableSet<IndexEntry> setOf(IndexEntry entry) {
-            return entry.isInWrite() ? writing : waiting;
+            return isInWrite(entry) ? writing : waiting;
         }
     }
 
+    /** Invariant: each queue has messages or an attempt in flight. */
     private final Map<PartitionKey, TargetQueue> queues = new HashMap<>();
+
+    /** Invariant: exactly the queues without an attempt in flight. */
     private final NavigableSet<TargetQueue> idle = new TreeSet<>(BY_TIME);
 
     /** The idle queues that are not in {@link #turns}. */
@@ -54,10 +76,12 @@ final class DeliveryQueues {
     /** The idle queues that are due, by tenant. A tenant keeps its place until its turn, even without queues. */
     private final Map<String, NavigableSet<TargetQueue>> turns = new LinkedHashMap<>();
 
+    /** The messages of the attempts in flight, by write number. */
     private final Map<Long, List<IndexEntry>> attempts = new HashMap<>();
     /** The attempts that are not retries. The runtime limits the retries. */
     private final Set<Long> slots = new HashSet<>();
 
+    /** Invariant: the total size of the attempts in {@link #slots}. */
     private long attemptBytes;
 
     void add(IndexEntry entry) {
@@ -79,7 +103,7 @@ final class DeliveryQueues {
         TargetQueue queue = takeTurn(clusterMillis);
         int countMax = queue.target.partition() == DEAD_LETTERS ? Batches.DEAD_LETTERS_MAX : Batches.MESSAGES_MAX;
         return queue.writing.isEmpty()
-                ? Batches.prefix(queue.waiting, countMax, entry -> entry.dueMillis() <= clusterMillis)
+                ? Batches.prefix(queue.waiting, countMax, entry -> entry.getDueMillis() <= clusterMillis)
                 : List.copyOf(queue.writing);
     }
 
@@ -103,6 +127,7 @@ final class DeliveryQueues {
     void startAttempt(SchedulerEffect.Write write) {
         attempts.put(write.number(), write.entries());
         update(write.entries().get(0), queue -> {
+            InvariantViolation.check(!queue.inFlight, SchedulerTable.KEY, "a target has one attempt in flight");
             queue.inFlight = true;
             if (queue.retryMillis == 0) {
                 slots.add(write.number());
@@ -126,9 +151,10 @@ final class DeliveryQueues {
         return remaining;
     }
 
+    /** Changes an entry's queue. The queue leaves the sorted sets first, because its time and tenant may change. */
     private void update(IndexEntry entry, Consumer<TargetQueue> change) {
-        int partition = entry.status().needsDeadLetter() ? DEAD_LETTERS : entry.partition();
-        TargetQueue queue = queues.computeIfAbsent(new PartitionKey(entry.topicId(), partition), TargetQueue::new);
+        int partition = needsDeadLetter(entry) ? DEAD_LETTERS : entry.getPartition();
+        TargetQueue queue = queues.computeIfAbsent(new PartitionKey(entry.getTopicId(), partition), TargetQueue::new);
         idle.remove(queue);
         Optional.ofNullable(turns.get(queue.tenant)).ifPresent(due -> due.remove(queue));
         upcoming.remove(queue);
@@ -138,10 +164,8 @@ final class DeliveryQueues {
         } else if (queue.waiting.isEmpty() && queue.writing.isEmpty()) {
             queues.remove(queue.target);
         } else {
-            queue.readyMillis = queue.writing.isEmpty() ? queue.waiting.first().dueMillis() : queue.retryMillis;
-            queue.tenant = (queue.writing.isEmpty() ? queue.waiting : queue.writing)
-                    .first()
-                    .tenant();
+            queue.readyMillis = queue.writing.isEmpty() ? queue.waiting.first().getDueMillis() : queue.retryMillis;
+            queue.tenant = IndexEntries.tenant((queue.writing.isEmpty() ? queue.waiting : queue.writing).first());
             idle.add(queue);
             upcoming.add(queue);
         }

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.scheduler.state;
 
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
@@ -8,31 +10,41 @@ import java.util.TreeSet;
  * The accounting of the payload partition, which decides what to truncate and what to copy forward. Not thread-safe.
  */
 final class PayloadSpace {
-    private final NavigableSet<IndexEntry> live = new TreeSet<>((a, b) -> a.payloadOffset() != b.payloadOffset()
-            ? Long.compare(a.payloadOffset(), b.payloadOffset())
-            : Long.compare(a.id(), b.id()));
+    /** Invariant: exactly the unfinished entries, whose sizes add up to {@link #liveBytes}. */
+    private final NavigableSet<IndexEntry> live = new TreeSet<>((a, b) -> a.getPayloadOffset() != b.getPayloadOffset()
+            ? Long.compare(a.getPayloadOffset(), b.getPayloadOffset())
+            : Long.compare(a.getId(), b.getId()));
+
     private long liveBytes;
     private long garbageBytes;
+
+    /** Invariant: it never falls, and never advances past a live payload. */
     private long startOffset;
+
+    /** Above every payload that the coordinator knows of. The log can be longer, because payloads are written first. */
     private long endOffset;
+
+    /** The end offset at the previous {@link #clean}. It is 0 after a load, so the first call truncates nothing. */
     private long previousEndOffset;
+
+    /** The live payloads below it are being copied. Their copies lie above it, so a round of copying ends. */
     private long copyBelowOffset;
 
-    PayloadSpace(SchedulerRecord.PayloadRange range) {
-        startOffset = range.startOffset();
-        endOffset = range.endOffset();
-        garbageBytes = range.garbageBytes();
+    PayloadSpace(PayloadRange range) {
+        startOffset = range.getStartOffset();
+        endOffset = range.getEndOffset();
+        garbageBytes = range.getGarbageBytes();
     }
 
     void add(IndexEntry entry) {
         live.add(entry);
-        liveBytes += entry.sizeBytes();
-        endOffset = Math.max(endOffset, entry.payloadOffset() + 1);
+        liveBytes += entry.getSizeBytes();
+        endOffset = Math.max(endOffset, entry.getPayloadOffset() + 1);
     }
 
     void remove(IndexEntry entry) {
         live.remove(entry);
-        liveBytes -= entry.sizeBytes();
+        liveBytes -= entry.getSizeBytes();
     }
 
     /** Accounts for a payload that no entry needs. */
@@ -49,8 +61,12 @@ final class PayloadSpace {
         return offset >= startOffset;
     }
 
-    SchedulerRecord.PayloadRange range() {
-        return new SchedulerRecord.PayloadRange(startOffset, endOffset, garbageBytes);
+    PayloadRange range() {
+        return PayloadRange.newBuilder()
+                .setStartOffset(startOffset)
+                .setEndOffset(endOffset)
+                .setGarbageBytes(garbageBytes)
+                .build();
     }
 
     /**
@@ -58,7 +74,7 @@ final class PayloadSpace {
      * written since the previous call are kept, because their commands may still be in flight.
      */
     void clean(long garbageBytesMin) {
-        long oldest = live.isEmpty() ? endOffset : live.first().payloadOffset();
+        long oldest = live.isEmpty() ? endOffset : live.first().getPayloadOffset();
         long unusedBefore = endOffset - startOffset - live.size();
         startOffset = Math.max(startOffset, Math.min(oldest, previousEndOffset));
         previousEndOffset = endOffset;
@@ -73,6 +89,6 @@ final class PayloadSpace {
 
     /** Returns the payloads to copy next. */
     List<IndexEntry> nextToCopy() {
-        return Batches.prefix(live, Batches.MESSAGES_MAX, entry -> entry.payloadOffset() < copyBelowOffset);
+        return Batches.prefix(live, Batches.MESSAGES_MAX, entry -> entry.getPayloadOffset() < copyBelowOffset);
     }
 }

@@ -1,9 +1,14 @@
 package io.millrace.coordinator.scheduler.state;
 
+import static io.millrace.coordinator.scheduler.state.IndexEntries.needsDeadLetter;
+
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.transfer.model.WriteId;
 import io.millrace.protocol.TopicName;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.function.LongFunction;
 
 /** Work of the scheduler outside its index. */
@@ -12,14 +17,19 @@ public sealed interface SchedulerEffect extends Effect {
     record Write(long number, List<IndexEntry> entries) implements SchedulerEffect {
         @Override
         public String tenant() {
-            return entries.get(0).tenant();
+            return IndexEntries.tenant(entries.get(0));
+        }
+
+        @Override
+        public String toString() {
+            return "write " + number + " to the topic with id " + entries.get(0).getTopicId();
         }
 
         /** A large message is always alone in its write, which gets a new number after each rejection. */
         @Override
         public Object retryKey() {
             IndexEntry first = entries.get(0);
-            return first.sizeBytes() > WriteId.BATCH_BYTES_MAX ? "message " + first.id() : "write " + number;
+            return first.getSizeBytes() > WriteId.BATCH_BYTES_MAX ? "message " + first.getId() : "write " + number;
         }
 
         @Override
@@ -35,13 +45,24 @@ public sealed interface SchedulerEffect extends Effect {
         @Override
         public Description describe(int index, LongFunction<String> topicNames) {
             IndexEntry entry = entries.get(index);
-            String topic = topicNames.apply(entry.topicId());
-            String id = topic + ":" + entry.id();
-            return entry.status().needsDeadLetter()
+            String topic = topicNames.apply(entry.getTopicId());
+            String id = topic + ":" + entry.getId();
+            return needsDeadLetter(entry)
                     ? new Description("scheduled-dead-letter", "", topic, id, topic + TopicName.DEAD_LETTER_SUFFIX)
-                    : new Description("scheduled-message", "", topic, id, topic + "-" + entry.partition());
+                    : new Description("scheduled-message", "", topic, id, topic + "-" + entry.getPartition());
         }
     }
+
+    /**
+     * The result of a write.
+     *
+     * @param rejected the ids of the messages that were left out
+     * @param missing the offsets of the payloads that were not found; if there are any, the attempt wrote nothing
+     */
+    record Written(long number, Set<Long> rejected, Set<Long> missing) implements Effect.Result {}
+
+    /** The result of a write whose outcome is unknown. */
+    record WriteFailed(long number) implements Effect.Result {}
 
     /** Copies payloads to the end of their partition. Results in Copied. */
     record Copy(List<IndexEntry> entries) implements SchedulerEffect {
@@ -57,11 +78,14 @@ public sealed interface SchedulerEffect extends Effect {
 
         @Override
         public Description describe(int index, LongFunction<String> topicNames) {
-            String topic = topicNames.apply(entries.get(0).topicId());
-            String id = topic + ":" + entries.get(0).id();
+            String topic = topicNames.apply(entries.get(0).getTopicId());
+            String id = topic + ":" + entries.get(0).getId();
             return new Description("payload-copy", "", topic, id, TopicName.SCHEDULER_PAYLOADS);
         }
     }
+
+    /** @param offsets the new payload offsets by message id, without the payloads that are missing */
+    record Copied(List<IndexEntry> entries, Map<Long, Long> offsets) implements Effect.Result {}
 
     /** Deletes the payloads below an offset. */
     record Truncate(long offset) implements SchedulerEffect {}

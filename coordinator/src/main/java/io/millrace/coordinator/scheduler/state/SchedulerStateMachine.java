@@ -1,9 +1,30 @@
 package io.millrace.coordinator.scheduler.state;
 
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isFinished;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isHalf;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isInWrite;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.needsDeadLetter;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.numbered;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.queued;
+
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.coordinator.format.SchedulerCommand;
+import io.millrace.coordinator.format.SchedulerCommand.NewMessage;
+import io.millrace.coordinator.format.SchedulerReply;
+import io.millrace.coordinator.format.SchedulerReply.Found;
+import io.millrace.coordinator.format.SchedulerReply.Load;
+import io.millrace.coordinator.format.StoredSchedulerRecord;
+import io.millrace.coordinator.format.StoredSchedulerRecord.Counters;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
+import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
+import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.Effect;
+import io.millrace.coordinator.runtime.InvariantViolation;
+import io.millrace.coordinator.runtime.KeyedRecord;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
@@ -26,13 +47,16 @@ import java.util.function.LongPredicate;
  * deposed one, therefore writes all unfinished messages of that number.
  */
 public final class SchedulerStateMachine
-        implements CoordinatorStateMachine<SchedulerCommand, SchedulerRecord, SchedulerReply> {
+        implements CoordinatorStateMachine<SchedulerCommand, KeyedRecord<StoredSchedulerRecord>, SchedulerReply> {
     public static final long DELAY_MILLIS_MAX = 366L * 24 * 60 * 60 * 1_000;
     public static final long WAIT_MILLIS_MAX = 10_000;
     public static final int CHECKS_MAX = 5;
     public static final String CAPACITY = "scheduled_messages";
 
     private static final int REPORTED_ACCOUNTS_MAX = 100;
+
+    /** How many times a half message counts towards the limit, because it needs more memory. */
+    private static final int HALF_WEIGHT = 4;
 
     /** No further work starts in a decision that has changed this many entries. */
     private static final int CHANGES_MAX = 2_000;
@@ -42,7 +66,9 @@ public final class SchedulerStateMachine
 
     private static final long RETRY_MILLIS = 250;
     private static final long DEAD_LETTER_RETRY_MILLIS = 60_000;
-    private static final SchedulerReply DONE = new SchedulerReply.Done();
+    private static final SchedulerReply DONE = SchedulerReply.newBuilder()
+            .setDone(SchedulerReply.Done.getDefaultInstance())
+            .build();
     private static final ApiError NO_TIME =
             new ApiError.CoordinatorUnavailable("no other broker has confirmed the time yet");
 
@@ -57,21 +83,31 @@ public final class SchedulerStateMachine
     private final SchedulerTable table;
     private final Limits limits;
     private final SchedulerClock clock;
+
+    // Derived from the table. Invariant: each unfinished entry is in either deliveries or checks, and is counted once
+    // in payloads, weight and countsByTopic. A finished entry is in none of them.
     private final DeliveryQueues deliveries = new DeliveryQueues();
     private final CheckQueue checks = new CheckQueue();
     private final PayloadSpace payloads;
     private final Capacity weight;
     private final SortedMap<Long, Long> countsByTopic = new TreeMap<>();
+
     private LongPredicate isDeleted = topicId -> false;
+
+    /** Whether a copy is in flight. Invariant: there is at most one, so no other copy moves its payloads. */
     private boolean copying;
+
+    /** The latest requested truncation. It is 0 after a load, so a new coordinator repeats that truncation. */
     private long truncatedOffset;
+
+    // Times on the monotonic clock. The times in entries are cluster times.
     private long cleanAtMillis;
     private long deadlineMillis;
     private volatile int pending;
 
     // The output of the current decision.
     private final List<IndexEntry> changed = new ArrayList<>();
-    private final List<SchedulerRecord> records = new ArrayList<>();
+    private final List<KeyedRecord<StoredSchedulerRecord>> records = new ArrayList<>();
     private final List<Effect> effects = new ArrayList<>();
 
     public SchedulerStateMachine(SchedulerTable table, Limits limits, SchedulerClock clock, long nowMillis) {
@@ -91,85 +127,105 @@ public final class SchedulerStateMachine
     }
 
     @Override
-    public Decision<SchedulerRecord, SchedulerReply> handle(SchedulerCommand command, long nowMillis) {
+    public Decision<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> handle(
+            SchedulerCommand command, long nowMillis) {
         return handle(command, Owner.NONE, nowMillis);
     }
 
     @Override
-    public Decision<SchedulerRecord, SchedulerReply> handle(SchedulerCommand command, Owner caller, long nowMillis) {
-        if (command instanceof SchedulerCommand.AwaitChecks it) {
-            return awaitChecks(it, nowMillis);
-        }
-        SchedulerReply reply = decide(command, caller);
+    public Decision<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> handle(
+            SchedulerCommand command, Owner caller, long nowMillis) {
+        long topicId = command.getTopicId();
+        return switch (command.getTypeCase()) {
+            case STORE -> respond(store(topicId, command.getStore(), caller), nowMillis);
+            case SKIP_IDS -> respond(skipIds(), nowMillis);
+            case CANCEL -> respond(withEntry(topicId, command.getCancel(), this::cancel), nowMillis);
+            case COMMIT -> respond(withEntry(topicId, command.getCommit(), this::commit), nowMillis);
+            case DESCRIBE -> respond(withEntry(topicId, command.getDescribe(), entry -> found(entry)), nowMillis);
+            case LIST_MESSAGES -> respond(list(topicId, command.getListMessages()), nowMillis);
+            case AWAIT_CHECKS -> awaitChecks(topicId, command.getAwaitChecks(), nowMillis);
+            case TAKE_CHECKS ->
+                respond(found(checks.take(new CheckQueue.Producers(topicId, command.getTakeChecks())), 0), nowMillis);
+            case GET_LOAD -> respond(load(), nowMillis);
+            case TYPE_NOT_SET ->
+                respond(rejected(new ApiError.InvalidRequest("request", "is unknown to the coordinator")), nowMillis);
+        };
+    }
+
+    /** Also starts the work that is due, so that a command and the write that it causes need only one commit. */
+    private Decision<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> respond(SchedulerReply reply, long nowMillis) {
         return new Decision<>(expire(nowMillis), reply, Optional.empty());
     }
 
-    private SchedulerReply decide(SchedulerCommand command, Owner caller) {
-        if (command instanceof SchedulerCommand.Store it) {
-            return store(it, caller);
-        } else if (command instanceof SchedulerCommand.SkipIds) {
-            return skipIds();
-        } else if (command instanceof SchedulerCommand.Cancel it) {
-            return withEntry(it.topicId(), it.id(), this::cancel);
-        } else if (command instanceof SchedulerCommand.Commit it) {
-            return withEntry(it.topicId(), it.id(), this::commit);
-        } else if (command instanceof SchedulerCommand.Describe it) {
-            return withEntry(it.topicId(), it.id(), SchedulerStateMachine::found);
-        } else if (command instanceof SchedulerCommand.ListMessages it) {
-            return list(it);
-        } else if (command instanceof SchedulerCommand.TakeChecks it) {
-            return new SchedulerReply.Found(checks.take(new CheckQueue.Producers(it.topicId(), it.producerGroup())), 0);
-        } else if (command instanceof SchedulerCommand.GetLoad) {
-            return new SchedulerReply.Load(weight.used(), weight.largest(REPORTED_ACCOUNTS_MAX));
-        } else if (command instanceof SchedulerCommand.Written it) {
-            onWritten(it);
-        } else if (command instanceof SchedulerCommand.WriteFailed it) {
-            deliveries.endAttempt(it.number(), clock.lowerMillis() + RETRY_MILLIS);
-        } else {
-            onCopied((SchedulerCommand.Copied) command);
-        }
-        return DONE;
+    public static SchedulerReply rejected(ApiError error) {
+        return SchedulerReply.newBuilder()
+                .setRejected(CommonMessages.encode(error))
+                .build();
     }
 
     // Requests.
 
-    private SchedulerReply store(SchedulerCommand.Store command, Owner caller) {
+    /** Recognizes a retry before validating, because the first attempt may have used up the caller's share. */
+    private SchedulerReply store(long topicId, SchedulerCommand.Store command, Owner caller) {
         long acceptedMillis = clock.upperMillis();
-        Optional<SchedulerReply> notStored = table.request(command.requestKey())
-                .<SchedulerReply>map(first -> new SchedulerReply.Stored(first.firstId(), first.acceptedMillis()))
-                .or(() -> validate(command, caller, acceptedMillis).map(SchedulerReply.Rejected::new));
+        Optional<SchedulerReply> notStored = table.request(new UUID(command.getKeyHigh(), command.getKeyLow()))
+                .map(first -> SchedulerReply.newBuilder().setStored(first).build())
+                .or(() -> validate(topicId, command, caller, acceptedMillis).map(SchedulerStateMachine::rejected));
         if (notStored.isPresent()) {
-            command.messages().forEach(message -> payloads.discard(message.payloadOffset(), message.sizeBytes()));
+            command.getMessagesList().forEach(it -> payloads.discard(it.getPayloadOffset(), it.getSizeBytes()));
             return notStored.get();
         }
-        long firstId = table.nextId();
-        String account = caller.account().intern();
-        append(new SchedulerRecord.Request(command.requestKey(), firstId, acceptedMillis, account));
-        for (SchedulerCommand.NewMessage message : command.messages()) {
-            add(new IndexEntry(
-                    command.topicId(),
-                    message.restoredId() == 0 ? table.nextId() : message.restoredId(),
-                    message.partition(),
-                    command.half().isPresent() ? MessageStatus.PREPARED : MessageStatus.PENDING,
-                    message.millis() + (message.relative() ? acceptedMillis : 0),
-                    0,
-                    message.payloadOffset(),
-                    message.sizeBytes(),
-                    command.half(),
-                    account));
+        Request request = Request.newBuilder()
+                .setKeyHigh(command.getKeyHigh())
+                .setKeyLow(command.getKeyLow())
+                .setFirstId(table.nextId())
+                .setAcceptedMillis(acceptedMillis)
+                .setAccount(caller.account().intern())
+                .build();
+        append(StoredSchedulerRecord.newBuilder().setRequest(request));
+        for (NewMessage message : command.getMessagesList()) {
+            add(IndexEntry.newBuilder()
+                    .setTopicId(topicId)
+                    .setId(message.hasRestoredId() ? message.getRestoredId() : table.nextId())
+                    .setPartition(message.getPartition())
+                    .setStatus(command.hasHalf() ? MessageStatus.PREPARED : MessageStatus.PENDING)
+                    .setDueMillis(dueMillis(message, request))
+                    .setPayloadOffset(message.getPayloadOffset())
+                    .setSizeBytes(message.getSizeBytes())
+                    .setProducerGroup(command.getHalf().getProducerGroup())
+                    .setCheckIntervalMillis(command.getHalf().getCheckIntervalMillis())
+                    .setAccount(request.getAccount())
+                    .build());
         }
-        if (table.nextId() == firstId) {
-            append(new SchedulerRecord.Counters(firstId, 0)); // all ids were restored, but the request needs its own
+        if (table.nextId() == request.getFirstId()) {
+            useIdsUpTo(request.getFirstId()); // all ids were restored, but the request needs its own
         }
-        return new SchedulerReply.Stored(firstId, acceptedMillis);
+        return SchedulerReply.newBuilder().setStored(request).build();
+    }
+
+    /** Returns the cluster time at which a message of an accepted request is first due. */
+    public static long dueMillis(NewMessage message, Request request) {
+        return message.hasDelayMillis()
+                ? request.getAcceptedMillis() + message.getDelayMillis()
+                : message.getDeliverAtMillis();
+    }
+
+    private void useIdsUpTo(long id) {
+        append(StoredSchedulerRecord.newBuilder()
+                .setCounters(Counters.newBuilder().setLastId(id)));
+    }
+
+    private SchedulerReply load() {
+        var load = Load.newBuilder().setWeight(weight.used()).putAllByAccount(weight.largest(REPORTED_ACCOUNTS_MAX));
+        return SchedulerReply.newBuilder().setLoad(load).build();
     }
 
     private SchedulerReply skipIds() {
         long clusterMillis = clock.upperMillis();
         if (clusterMillis == 0) {
-            return new SchedulerReply.Rejected(NO_TIME);
+            return rejected(NO_TIME);
         }
-        append(new SchedulerRecord.Counters(clusterMillis * 1_000, 0));
+        useIdsUpTo(clusterMillis * 1_000);
         return DONE;
     }
 
@@ -178,33 +234,36 @@ public final class SchedulerStateMachine
         return table.find(topicId, id).isPresent()
                 || countsByTopic.keySet().stream()
                         .flatMap(other -> table.find(other, id).stream())
-                        .anyMatch(entry -> !entry.status().isFinished());
+                        .anyMatch(entry -> !isFinished(entry));
     }
 
-    private Optional<ApiError> validate(SchedulerCommand.Store command, Owner caller, long acceptedMillis) {
-        long added = (long) command.messages().size() * IndexEntry.weight(command.half());
+    private Optional<ApiError> validate(
+            long topicId, SchedulerCommand.Store command, Owner caller, long acceptedMillis) {
+        long added = (long) command.getMessagesCount() * (command.hasHalf() ? HALF_WEIGHT : 1);
         Capacity cluster = new Capacity(CAPACITY, limits.pendingMax());
-        cluster.add(caller, weight.heldBy(caller) + command.ownElsewhere());
-        cluster.add(Owner.NONE, weight.used() + command.loadElsewhere() - cluster.used());
+        cluster.add(caller, weight.heldBy(caller) + command.getOwnElsewhere());
+        cluster.add(Owner.NONE, weight.used() + command.getLoadElsewhere() - cluster.used());
         Optional<ApiError> full =
                 cluster.check(caller, added, new ApiError.TooManyScheduledMessages(limits.pendingMax()));
         if (acceptedMillis == 0) {
             return Optional.of(NO_TIME);
-        } else if (isDeleted.test(command.topicId())) {
+        } else if (isDeleted.test(topicId)) {
             return Optional.of(new ApiError.CoordinatorUnavailable("the topic was deleted during the request"));
         } else if (full.isPresent()) {
             return full;
         }
-        for (SchedulerCommand.NewMessage message : command.messages()) {
-            long millisMax = DELAY_MILLIS_MAX + (message.relative() ? 0 : acceptedMillis);
-            if (message.millis() < 0 || message.millis() > millisMax) {
+        for (NewMessage message : command.getMessagesList()) {
+            long millis = message.hasDelayMillis() ? message.getDelayMillis() : message.getDeliverAtMillis();
+            long millisMax = DELAY_MILLIS_MAX + (message.hasDelayMillis() ? 0 : acceptedMillis);
+            if (millis < 0 || millis > millisMax) {
                 return Optional.of(new ApiError.InvalidRequest(
-                        message.relative() ? "delay_millis" : "deliver_at_millis",
-                        message.millis() + " is not between 0 and " + millisMax + " (366 days from now)"));
-            } else if (message.restoredId() != 0 && isInUse(command.topicId(), message.restoredId())) {
+                        message.hasDelayMillis() ? "delay_millis" : "deliver_at_millis",
+                        millis + " is not between 0 and " + millisMax + " (366 days from now)"));
+            } else if (message.hasRestoredId() && isInUse(topicId, message.getRestoredId())) {
                 return Optional.of(new ApiError.PolicyViolation("another scheduled message has the number "
-                        + message.restoredId() + "; wait until it is delivered, or restore into a new cluster"));
-            } else if (!payloads.isRetained(message.payloadOffset())) {
+                        + message.getRestoredId() + "; wait until it is delivered, or restore into a new cluster"));
+            } else if (!payloads.isRetained(message.getPayloadOffset())) {
+                // The truncation has overtaken the command. The client's retry writes the payloads again.
                 return Optional.of(new ApiError.CoordinatorUnavailable("the request took too long to arrive"));
             }
         }
@@ -215,82 +274,111 @@ public final class SchedulerStateMachine
         return table.find(topicId, id).map(action).orElseGet(() -> {
             // A deposed coordinator lacks the newer messages. It cannot commit this record, so it does not respond.
             append(table.counters());
-            return new SchedulerReply.Found(List.of(), 0);
+            return found(List.of(), 0);
         });
     }
 
     private static SchedulerReply found(IndexEntry entry) {
-        return new SchedulerReply.Found(List.of(entry), 0);
+        return found(List.of(entry), 0);
     }
 
+    private static SchedulerReply found(List<IndexEntry> entries, long total) {
+        Found.Builder found = Found.newBuilder().addAllEntries(entries).setTotal(total);
+        return SchedulerReply.newBuilder().setFound(found).build();
+    }
+
+    /** A cancellation races with the delivery. The first in the log wins, and the reply shows the result. */
     private SchedulerReply cancel(IndexEntry entry) {
-        boolean inTime = entry.status() == MessageStatus.PENDING || entry.status() == MessageStatus.PREPARED;
+        boolean inTime = IndexEntries.canBecome(entry, MessageStatus.CANCELLED);
         return found(inTime ? finish(entry, MessageStatus.CANCELLED, table.nextNumber()) : entry);
     }
 
+    /** A commit that arrives after a rollback or after the last check changes nothing. The reply shows that. */
     private SchedulerReply commit(IndexEntry entry) {
-        if (entry.half().isEmpty()) {
-            return new SchedulerReply.Rejected(
+        if (!isHalf(entry)) {
+            return rejected(
                     new ApiError.InvalidRequest("id", "names a delayed message; only a half message can be committed"));
         }
         return found(
-                entry.status() == MessageStatus.PREPARED
-                        ? replace(entry, entry.queued(MessageStatus.DELIVERING, clock.lowerMillis()))
+                entry.getStatus() == MessageStatus.PREPARED
+                        ? replace(entry, queued(entry, MessageStatus.DELIVERING, clock.lowerMillis()))
                         : entry);
     }
 
-    private SchedulerReply list(SchedulerCommand.ListMessages command) {
-        List<IndexEntry> page = table.after(command.topicId(), command.afterId()).stream()
-                .filter(entry -> !entry.status().isFinished())
-                .limit(command.limit())
+    private SchedulerReply list(long topicId, SchedulerCommand.ListMessages command) {
+        List<IndexEntry> page = table.after(topicId, command.getAfterId()).stream()
+                .filter(entry -> !isFinished(entry))
+                .limit(command.getLimit())
                 .toList();
-        return new SchedulerReply.Found(page, countsByTopic.getOrDefault(command.topicId(), 0L));
+        return found(page, countsByTopic.getOrDefault(topicId, 0L));
     }
 
-    private Decision<SchedulerRecord, SchedulerReply> awaitChecks(
-            SchedulerCommand.AwaitChecks command, long nowMillis) {
-        CheckQueue.Producers producers = new CheckQueue.Producers(command.topicId(), command.producerGroup());
+    private Decision<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> awaitChecks(
+            long topicId, SchedulerCommand.AwaitChecks command, long nowMillis) {
+        CheckQueue.Producers producers = new CheckQueue.Producers(topicId, command.getProducerGroup());
         if (checks.hasChecks(producers)) {
             return new Decision<>(StateChange.none(), DONE, Optional.empty());
         }
-        checks.await(producers, command.waitKey(), nowMillis);
+        checks.await(producers, command.getWaitKey(), nowMillis);
         return new Decision<>(
-                StateChange.none(), DONE, Optional.of(new Decision.Deferral(command.waitKey(), WAIT_MILLIS_MAX)));
+                StateChange.none(), DONE, Optional.of(new Decision.Deferral(command.getWaitKey(), WAIT_MILLIS_MAX)));
     }
 
     // Results of effects.
 
-    private void onWritten(SchedulerCommand.Written result) {
+    @Override
+    public StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> effectEnded(
+            Effect.Result result, long nowMillis) {
+        if (result instanceof SchedulerEffect.Written written) {
+            onWritten(written);
+        } else if (result instanceof SchedulerEffect.WriteFailed failed) {
+            deliveries.endAttempt(failed.number(), clock.lowerMillis() + RETRY_MILLIS);
+        } else if (result instanceof SchedulerEffect.Copied copied) {
+            onCopied(copied);
+        } else {
+            throw new IllegalStateException("unexpected result: " + result);
+        }
+        return expire(nowMillis);
+    }
+
+    private void onWritten(SchedulerEffect.Written result) {
         long rank = table.nextNumber();
         for (IndexEntry entry : deliveries.endAttempt(result.number(), 0)) {
-            boolean deadLetter = entry.status().needsDeadLetter();
+            boolean deadLetter = needsDeadLetter(entry);
             if (!result.missing().isEmpty()) {
-                if (result.missing().contains(entry.payloadOffset())) {
+                // If a copy has moved the payload during the attempt, the offsets differ, and the write is repeated.
+                if (result.missing().contains(entry.getPayloadOffset())) {
                     lose(entry);
                 }
-            } else if (!result.rejected().contains(entry.id())) {
+            } else if (!result.rejected().contains(entry.getId())) {
                 finish(entry, deadLetter ? MessageStatus.DEAD_LETTER : MessageStatus.DELIVERED, rank);
             } else if (deadLetter) {
-                replace(entry, entry.queued(entry.status(), clock.lowerMillis() + DEAD_LETTER_RETRY_MILLIS));
+                replace(entry, queued(entry, entry.getStatus(), clock.lowerMillis() + DEAD_LETTER_RETRY_MILLIS));
             } else {
-                replace(entry, entry.queued(MessageStatus.REJECTED, entry.dueMillis()));
+                replace(entry, queued(entry, MessageStatus.REJECTED, entry.getDueMillis()));
             }
         }
     }
 
-    private void onCopied(SchedulerCommand.Copied result) {
+    /**
+     * Moves entries to their copies. A copy is garbage if its message has finished meanwhile, or if the truncation has
+     * passed it before this result arrived.
+     */
+    private void onCopied(SchedulerEffect.Copied result) {
         copying = false;
         for (IndexEntry copied : result.entries()) {
-            Long offset = result.offsets().get(copied.id());
-            Optional<IndexEntry> movable = table.find(copied.topicId(), copied.id())
-                    .filter(entry -> !entry.status().isFinished());
+            Long offset = result.offsets().get(copied.getId());
+            Optional<IndexEntry> movable =
+                    table.find(copied.getTopicId(), copied.getId()).filter(entry -> !isFinished(entry));
             if (offset == null) {
                 movable.ifPresent(this::lose);
             } else if (movable.isPresent() && payloads.isRetained(offset)) {
-                payloads.discard(copied.payloadOffset(), copied.sizeBytes());
-                replace(movable.get(), movable.get().movedTo(offset));
+                payloads.discard(copied.getPayloadOffset(), copied.getSizeBytes());
+                replace(
+                        movable.get(),
+                        movable.get().toBuilder().setPayloadOffset(offset).build());
             } else {
-                payloads.discard(offset, copied.sizeBytes());
+                payloads.discard(offset, copied.getSizeBytes());
             }
         }
     }
@@ -307,20 +395,22 @@ public final class SchedulerStateMachine
     }
 
     @Override
-    public StateChange<SchedulerRecord, SchedulerReply> skip(Effect effect, int index, long nowMillis) {
+    public StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> skip(
+            Effect effect, int index, long nowMillis) {
         finish(unfinished((SchedulerEffect.Write) effect, index).orElseThrow(), MessageStatus.LOST, table.nextNumber());
         return expire(nowMillis);
     }
 
     private Optional<IndexEntry> unfinished(SchedulerEffect.Write write, int index) {
         IndexEntry entry = write.entries().get(index);
-        return table.find(entry.topicId(), entry.id()).filter(it -> !it.status().isFinished());
+        return table.find(entry.getTopicId(), entry.getId()).filter(it -> !isFinished(it));
     }
 
     // Metadata and time.
 
     @Override
-    public StateChange<SchedulerRecord, SchedulerReply> metadataChanged(ClusterMetadata metadata, long nowMillis) {
+    public StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> metadataChanged(
+            ClusterMetadata metadata, long nowMillis) {
         isDeleted = metadata.deletedTopicIds();
         countsByTopic.keySet().stream().filter(isDeleted::test).toList().forEach(this::deleteTopic);
         return expire(nowMillis);
@@ -329,13 +419,13 @@ public final class SchedulerStateMachine
     private void deleteTopic(long topicId) {
         effects.add(new SchedulerEffect.ReportDeleted(topicId, countsByTopic.getOrDefault(topicId, 0L)));
         for (IndexEntry entry : table.after(topicId, 0)) {
-            if (!entry.status().isFinished()) {
+            if (!isFinished(entry)) {
                 unindex(entry);
-                payloads.discard(entry.payloadOffset(), entry.sizeBytes());
+                payloads.discard(entry.getPayloadOffset(), entry.getSizeBytes());
             }
         }
         countsByTopic.remove(topicId);
-        append(new SchedulerRecord.TopicDeleted(topicId));
+        append(StoredSchedulerRecord.newBuilder().setDeletedTopicId(topicId));
     }
 
     @Override
@@ -345,9 +435,9 @@ public final class SchedulerStateMachine
 
     /** Starts the work that is due, and returns the output of the current decision. */
     @Override
-    public StateChange<SchedulerRecord, SchedulerReply> expire(long nowMillis) {
+    public StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> expire(long nowMillis) {
         long clusterMillis = clock.lowerMillis();
-        List<UUID> woken = startChecks(clusterMillis);
+        List<String> woken = startChecks(clusterMillis);
         startWrites(clusterMillis);
         cleanPayloads(nowMillis);
         long nextMillis = Math.min(deliveries.nextMillis(), checks.nextMillis());
@@ -358,45 +448,56 @@ public final class SchedulerStateMachine
         return takeOutput(woken);
     }
 
-    private List<UUID> startChecks(long clusterMillis) {
+    private List<String> startChecks(long clusterMillis) {
         if (checks.nextMillis() > clusterMillis) {
             return List.of();
         }
         while (checks.nextMillis() <= clusterMillis && changed.size() < CHANGES_MAX) {
             IndexEntry entry = checks.next();
-            boolean exhausted = entry.half().orElseThrow().checks() >= CHECKS_MAX;
-            replace(
-                    entry,
-                    exhausted ? entry.queued(MessageStatus.UNDECIDED, clusterMillis) : entry.checkedAt(clusterMillis));
+            if (entry.getChecks() >= CHECKS_MAX) {
+                replace(entry, queued(entry, MessageStatus.UNDECIDED, clusterMillis));
+            } else {
+                // The interval starts now and not at the due time, so that an outage uses up only one check.
+                IndexEntry.Builder next =
+                        entry.toBuilder().setDueMillis(clusterMillis + entry.getCheckIntervalMillis());
+                replace(entry, next.setChecks(entry.getChecks() + 1).build());
+            }
         }
         return checks.wake();
     }
 
+    /**
+     * Numbers new writes, and repeats unfinished ones with their numbers, including those of an earlier coordinator.
+     */
     private void startWrites(long clusterMillis) {
         while (deliveries.nextMillis() <= clusterMillis && changed.size() < CHANGES_MAX) {
             long number = table.nextNumber();
             List<IndexEntry> batch = new ArrayList<>();
             for (IndexEntry entry : deliveries.nextBatch(clusterMillis)) {
-                MessageStatus status = entry.status().needsDeadLetter() ? entry.status() : MessageStatus.DELIVERING;
-                batch.add(entry.isInWrite() ? entry : replace(entry, entry.numbered(status, number)));
+                MessageStatus status = needsDeadLetter(entry) ? entry.getStatus() : MessageStatus.DELIVERING;
+                batch.add(isInWrite(entry) ? entry : replace(entry, numbered(entry, status, number)));
             }
-            SchedulerEffect.Write write = new SchedulerEffect.Write(batch.get(0).number(), batch);
+            SchedulerEffect.Write write = new SchedulerEffect.Write(batch.get(0).getNumber(), batch);
             deliveries.startAttempt(write);
             effects.add(write);
         }
     }
 
+    /**
+     * The new start offset is committed before the truncation starts. Otherwise the next coordinator could accept a
+     * late command whose payloads are already deleted.
+     */
     private void cleanPayloads(long nowMillis) {
         if (nowMillis >= cleanAtMillis) {
             cleanAtMillis = nowMillis + limits.cleanIntervalMillis();
             payloads.clean(limits.garbageBytesMin());
         }
-        SchedulerRecord.PayloadRange range = payloads.range();
+        PayloadRange range = payloads.range();
         if (!range.equals(table.payloads())) {
-            append(range);
+            append(StoredSchedulerRecord.newBuilder().setPayloadRange(range));
         }
-        if (range.startOffset() > truncatedOffset) {
-            truncatedOffset = range.startOffset();
+        if (range.getStartOffset() > truncatedOffset) {
+            truncatedOffset = range.getStartOffset();
             effects.add(new SchedulerEffect.Truncate(truncatedOffset));
         }
         List<IndexEntry> toCopy = copying ? List.of() : payloads.nextToCopy();
@@ -409,11 +510,19 @@ public final class SchedulerStateMachine
     // Changes of the state.
 
     private IndexEntry finish(IndexEntry entry, MessageStatus outcome, long rank) {
-        payloads.discard(entry.payloadOffset(), entry.sizeBytes());
-        return replace(entry, entry.numbered(outcome, rank));
+        payloads.discard(entry.getPayloadOffset(), entry.getSizeBytes());
+        return replace(entry, numbered(entry, outcome, rank));
     }
 
+    /**
+     * Changes a message. The checks concern only this change, because a skipped malformed record can break any relation
+     * between entries.
+     */
     private IndexEntry replace(IndexEntry before, IndexEntry after) {
+        boolean keepsNumber = !isInWrite(before) || !isInWrite(after) || before.getNumber() == after.getNumber();
+        InvariantViolation.check(keepsNumber, SchedulerTable.KEY, "a retry keeps its write number");
+        InvariantViolation.check(
+                IndexEntries.canBecome(before, after.getStatus()), SchedulerTable.KEY, "a change of status is legal");
         unindex(before);
         add(after);
         return after;
@@ -426,45 +535,45 @@ public final class SchedulerStateMachine
     }
 
     private void index(IndexEntry entry) {
-        if (entry.status().isFinished()) {
+        if (isFinished(entry)) {
             return;
-        } else if (entry.status() == MessageStatus.PREPARED) {
+        } else if (entry.getStatus() == MessageStatus.PREPARED) {
             checks.add(entry);
         } else {
             deliveries.add(entry);
         }
         payloads.add(entry);
-        weight.add(Owner.ofAccount(entry.account()), IndexEntry.weight(entry.half()));
-        countsByTopic.merge(entry.topicId(), 1L, Long::sum);
+        weight.add(Owner.ofAccount(entry.getAccount()), isHalf(entry) ? HALF_WEIGHT : 1);
+        countsByTopic.merge(entry.getTopicId(), 1L, Long::sum);
     }
 
     private void unindex(IndexEntry entry) {
-        if (entry.status() == MessageStatus.PREPARED) {
+        if (entry.getStatus() == MessageStatus.PREPARED) {
             checks.remove(entry);
         } else {
             deliveries.remove(entry);
         }
         payloads.remove(entry);
-        weight.add(Owner.ofAccount(entry.account()), -IndexEntry.weight(entry.half()));
-        countsByTopic.merge(entry.topicId(), -1L, Long::sum);
-        countsByTopic.remove(entry.topicId(), 0L);
+        weight.add(Owner.ofAccount(entry.getAccount()), isHalf(entry) ? -HALF_WEIGHT : -1);
+        countsByTopic.merge(entry.getTopicId(), -1L, Long::sum);
+        countsByTopic.remove(entry.getTopicId(), 0L);
     }
 
-    private void append(SchedulerRecord record) {
-        table.apply(record);
-        records.add(record);
+    private void append(StoredSchedulerRecord.Builder record) {
+        table.apply(record.build());
+        records.add(SchedulerTable.keyed(record));
     }
 
-    private StateChange<SchedulerRecord, SchedulerReply> takeOutput(List<UUID> woken) {
+    private StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> takeOutput(List<String> woken) {
         if (!changed.isEmpty()) {
-            records.add(new SchedulerRecord.Entries(List.copyOf(changed)));
+            records.add(SchedulerTable.keyed(SchedulerTable.recordOf(changed)));
         }
         List<IndexEntry> finished =
-                changed.stream().filter(entry -> entry.status().isFinished()).toList();
+                changed.stream().filter(IndexEntries::isFinished).toList();
         if (!finished.isEmpty()) {
             effects.add(new SchedulerEffect.ReportFinished(finished));
         }
-        StateChange<SchedulerRecord, SchedulerReply> output = new StateChange<>(
+        StateChange<KeyedRecord<StoredSchedulerRecord>, SchedulerReply> output = new StateChange<>(
                 records,
                 woken.stream()
                         .map(key -> new StateChange.Completion<>(key, DONE))
@@ -482,7 +591,7 @@ public final class SchedulerStateMachine
     }
 
     @Override
-    public List<SchedulerRecord> snapshot(String key) {
+    public List<KeyedRecord<StoredSchedulerRecord>> snapshot(String key) {
         return table.snapshot(key);
     }
 }

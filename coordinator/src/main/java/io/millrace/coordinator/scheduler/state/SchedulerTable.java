@@ -1,5 +1,17 @@
 package io.millrace.coordinator.scheduler.state;
 
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isFinished;
+import static io.millrace.coordinator.scheduler.state.IndexEntries.isHalf;
+
+import io.millrace.coordinator.format.StoredSchedulerRecord;
+import io.millrace.coordinator.format.StoredSchedulerRecord.Counters;
+import io.millrace.coordinator.format.StoredSchedulerRecord.IndexEntry;
+import io.millrace.coordinator.format.StoredSchedulerRecord.MessageStatus;
+import io.millrace.coordinator.format.StoredSchedulerRecord.PayloadRange;
+import io.millrace.coordinator.format.StoredSchedulerRecord.Request;
+import io.millrace.coordinator.runtime.KeyedRecord;
+import io.millrace.coordinator.runtime.RecordCodec;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -17,6 +29,13 @@ import java.util.UUID;
 
 /** The durable state of one scheduler. It remembers a limited history of messages and requests. Not thread-safe. */
 public final class SchedulerTable {
+    /** The key of all log records, so that each decision is atomic. */
+    static final String KEY = "index";
+
+    /** Skips a malformed record, which the runtime reports. Stopping would hold back the messages of many topics. */
+    public static final RecordCodec<KeyedRecord<StoredSchedulerRecord>> CODEC =
+            RecordCodec.of(recordOf(List.of()).build(), SchedulerTable::validate);
+
     private static final int IDS_PER_KEY = 256;
     private static final long RETRY_WINDOW_MILLIS = 3_600_000;
     private static final HexFormat HEX = HexFormat.of();
@@ -27,14 +46,27 @@ public final class SchedulerTable {
     private static final String REQUESTS = "r";
 
     private final int historyMax;
-    private final NavigableSet<IndexEntry> entries = new TreeSet<>(IndexEntry.BY_ID);
+
+    /** The unfinished messages, and those in {@link #finished}. */
+    private final NavigableSet<IndexEntry> entries = new TreeSet<>(IndexEntries.BY_ID);
+
+    /**
+     * Oldest first, by a stored rank, because a checkpoint has another order. Invariant: at most {@link #historyMax}.
+     */
     private final NavigableSet<IndexEntry> finished =
-            new TreeSet<>(Comparator.comparingLong(IndexEntry::number).thenComparingLong(IndexEntry::id));
-    private final NavigableMap<Long, SchedulerRecord.Request> requests = new TreeMap<>();
-    private final Map<UUID, SchedulerRecord.Request> requestsByKey = new HashMap<>();
+            new TreeSet<>(Comparator.comparingLong(IndexEntry::getNumber).thenComparingLong(IndexEntry::getId));
+
+    /** By first id. Invariant: at most {@link #historyMax}. The next two maps index the same requests. */
+    private final NavigableMap<Long, Request> requests = new TreeMap<>();
+
+    private final Map<UUID, Request> requestsByKey = new HashMap<>();
     private final Map<String, NavigableSet<Long>> requestsByAccount = new TreeMap<>();
-    private SchedulerRecord.PayloadRange payloads = new SchedulerRecord.PayloadRange(0, 0, 0);
+    private PayloadRange payloads = PayloadRange.getDefaultInstance();
+
+    /** Invariant: it never falls, and no entry has a higher id, not even a forgotten one. */
     private long lastId;
+
+    /** Invariant: it never falls. A partition would discard a new write with an old number as a duplicate. */
     private long lastNumber;
 
     /** @param historyMax the number of finished messages, and of requests, to remember */
@@ -42,42 +74,70 @@ public final class SchedulerTable {
         this.historyMax = historyMax;
     }
 
-    public void apply(SchedulerRecord record) {
-        if (record instanceof SchedulerRecord.Entries it) {
-            it.entries().forEach(this::put);
-        } else if (record instanceof SchedulerRecord.Request it) {
-            // A checkpoint repeats known requests.
-            if (requests.putIfAbsent(it.firstId(), it) != null) {
-                return;
+    private static void validate(StoredSchedulerRecord record) {
+        for (IndexEntry entry : record.getEntries().getEntriesList()) {
+            if (entry.getStatus() == MessageStatus.UNRECOGNIZED) {
+                throw new IllegalArgumentException("unknown status: " + entry.getStatusValue());
+            } else if (entry.getStatus() == MessageStatus.PREPARED && !isHalf(entry)) {
+                throw new IllegalArgumentException("a half message has no producer group");
             }
-            requestsByKey.put(it.key(), it);
-            requestsByAccount
-                    .computeIfAbsent(it.account(), account -> new TreeSet<>())
-                    .add(it.firstId());
-            if (requests.size() > historyMax) {
-                forgetRequest(it.acceptedMillis());
+        }
+    }
+
+    static StoredSchedulerRecord.Builder recordOf(Collection<IndexEntry> entries) {
+        return StoredSchedulerRecord.newBuilder()
+                .setEntries(StoredSchedulerRecord.Entries.newBuilder().addAllEntries(entries));
+    }
+
+    static KeyedRecord<StoredSchedulerRecord> keyed(StoredSchedulerRecord.Builder record) {
+        return new KeyedRecord<>(KEY, record.build());
+    }
+
+    public void apply(StoredSchedulerRecord record) {
+        switch (record.getTypeCase()) {
+            case ENTRIES -> {
+                for (IndexEntry entry : record.getEntries().getEntriesList()) {
+                    // The parser creates a string for each entry, but many entries have the same account.
+                    put(entry.toBuilder()
+                            .setAccount(entry.getAccount().intern())
+                            .build());
+                }
             }
-        } else if (record instanceof SchedulerRecord.Counters it) {
-            lastId = Math.max(lastId, it.lastId());
-            lastNumber = Math.max(lastNumber, it.lastNumber());
-        } else if (record instanceof SchedulerRecord.PayloadRange it) {
-            payloads = it;
-        } else {
-            after(((SchedulerRecord.TopicDeleted) record).topicId(), 0)
-                    .removeIf(entry -> !entry.status().isFinished());
+            case REQUEST -> rememberRequest(record.getRequest());
+            case COUNTERS -> {
+                lastId = Math.max(lastId, record.getCounters().getLastId());
+                lastNumber = Math.max(lastNumber, record.getCounters().getLastNumber());
+            }
+            case PAYLOAD_RANGE -> payloads = record.getPayloadRange();
+            case DELETED_TOPIC_ID -> after(record.getDeletedTopicId(), 0).removeIf(entry -> !isFinished(entry));
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the record has no type");
+        }
+    }
+
+    private void rememberRequest(Request request) {
+        // A checkpoint repeats known requests.
+        if (requests.putIfAbsent(request.getFirstId(), request) != null) {
+            return;
+        }
+        requestsByKey.put(new UUID(request.getKeyHigh(), request.getKeyLow()), request);
+        requestsByAccount
+                .computeIfAbsent(request.getAccount(), account -> new TreeSet<>())
+                .add(request.getFirstId());
+        if (requests.size() > historyMax) {
+            forgetRequest(request.getAcceptedMillis());
         }
     }
 
     /** Forgets the oldest request. If that may still be retried, the principal with the most loses its oldest one. */
     private void forgetRequest(long clusterMillis) {
-        long id = clusterMillis - requests.firstEntry().getValue().acceptedMillis() > RETRY_WINDOW_MILLIS
+        long id = clusterMillis - requests.firstEntry().getValue().getAcceptedMillis() > RETRY_WINDOW_MILLIS
                 ? requests.firstKey()
                 : Collections.max(requestsByAccount.values(), Comparator.comparingInt(Set::size))
                         .first();
-        SchedulerRecord.Request request = Objects.requireNonNull(requests.remove(id));
-        requestsByKey.remove(request.key(), request);
-        Objects.requireNonNull(requestsByAccount.get(request.account())).remove(id);
-        requestsByAccount.remove(request.account(), Set.of());
+        Request request = Objects.requireNonNull(requests.remove(id));
+        requestsByKey.remove(new UUID(request.getKeyHigh(), request.getKeyLow()), request);
+        Objects.requireNonNull(requestsByAccount.get(request.getAccount())).remove(id);
+        requestsByAccount.remove(request.getAccount(), Set.of());
     }
 
     void put(IndexEntry entry) {
@@ -85,16 +145,16 @@ public final class SchedulerTable {
             entries.remove(entry);
             entries.add(entry);
         }
-        lastId = Math.max(lastId, entry.id());
-        lastNumber = Math.max(lastNumber, entry.number());
-        if (entry.status().isFinished() && finished.add(entry) && finished.size() > historyMax) {
+        lastId = Math.max(lastId, entry.getId());
+        lastNumber = Math.max(lastNumber, entry.getNumber());
+        if (isFinished(entry) && finished.add(entry) && finished.size() > historyMax) {
             entries.remove(finished.pollFirst());
         }
     }
 
     Optional<IndexEntry> find(long topicId, long id) {
-        return Optional.ofNullable(entries.ceiling(IndexEntry.probe(topicId, id)))
-                .filter(entry -> entry.topicId() == topicId && entry.id() == id);
+        return Optional.ofNullable(entries.ceiling(probe(topicId, id)))
+                .filter(entry -> entry.getTopicId() == topicId && entry.getId() == id);
     }
 
     Iterable<IndexEntry> all() {
@@ -103,19 +163,20 @@ public final class SchedulerTable {
 
     /** Returns a view of a topic's entries with higher ids. */
     NavigableSet<IndexEntry> after(long topicId, long id) {
-        return entries.subSet(IndexEntry.probe(topicId, id), false, IndexEntry.probe(topicId, Long.MAX_VALUE), true);
+        return entries.subSet(probe(topicId, id), false, probe(topicId, Long.MAX_VALUE), true);
     }
 
-    Optional<SchedulerRecord.Request> request(UUID key) {
+    Optional<Request> request(UUID key) {
         return Optional.ofNullable(requestsByKey.get(key));
     }
 
-    SchedulerRecord.PayloadRange payloads() {
+    PayloadRange payloads() {
         return payloads;
     }
 
-    SchedulerRecord counters() {
-        return new SchedulerRecord.Counters(lastId, lastNumber);
+    StoredSchedulerRecord.Builder counters() {
+        var counters = Counters.newBuilder().setLastId(lastId).setLastNumber(lastNumber);
+        return StoredSchedulerRecord.newBuilder().setCounters(counters);
     }
 
     long nextId() {
@@ -132,22 +193,23 @@ public final class SchedulerTable {
         } else if (key.startsWith(REQUESTS)) {
             return requestKeyAfter(field(key, 0));
         }
-        IndexEntry next = entries.ceiling(key.equals(COUNTERS) ? IndexEntry.probe(0, 0) : blockEnd(key));
+        IndexEntry next = entries.ceiling(key.equals(COUNTERS) ? probe(0, 0) : blockEnd(key));
         return next == null
                 ? requestKeyAfter(0)
                 : Optional.of(MESSAGES
-                        + HEX.toHexDigits(next.topicId())
-                        + HEX.toHexDigits(next.id() - next.id() % IDS_PER_KEY));
+                        + HEX.toHexDigits(next.getTopicId())
+                        + HEX.toHexDigits(next.getId() - next.getId() % IDS_PER_KEY));
     }
 
-    List<SchedulerRecord> snapshot(String key) {
+    List<KeyedRecord<StoredSchedulerRecord>> snapshot(String key) {
+        StoredSchedulerRecord.Builder record = StoredSchedulerRecord.newBuilder();
         if (key.equals(COUNTERS)) {
-            return List.of(counters(), payloads);
+            return List.of(keyed(counters()), keyed(record.setPayloadRange(payloads)));
         } else if (key.startsWith(REQUESTS)) {
-            return List.of(Objects.requireNonNull(requests.get(field(key, 0))));
+            return List.of(keyed(record.setRequest(Objects.requireNonNull(requests.get(field(key, 0))))));
         }
-        IndexEntry start = IndexEntry.probe(field(key, 0), field(key, 1));
-        return List.of(new SchedulerRecord.Entries(List.copyOf(entries.subSet(start, blockEnd(key)))));
+        IndexEntry start = probe(field(key, 0), field(key, 1));
+        return List.of(keyed(recordOf(entries.subSet(start, blockEnd(key)))));
     }
 
     private Optional<String> requestKeyAfter(long firstId) {
@@ -155,10 +217,15 @@ public final class SchedulerTable {
     }
 
     private static IndexEntry blockEnd(String key) {
-        return IndexEntry.probe(field(key, 0), field(key, 1) + IDS_PER_KEY);
+        return probe(field(key, 0), field(key, 1) + IDS_PER_KEY);
     }
 
     private static long field(String key, int index) {
         return HexFormat.fromHexDigitsToLong(key, 1 + 16 * index, 17 + 16 * index);
+    }
+
+    /** Returns a search key for {@link #entries}. */
+    private static IndexEntry probe(long topicId, long id) {
+        return IndexEntry.newBuilder().setTopicId(topicId).setId(id).build();
     }
 }
