@@ -6,8 +6,9 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import com.google.protobuf.ByteString;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.runtime.CoordinatorJson;
 import io.millrace.node.routing.PartitionGateway;
@@ -39,7 +40,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -127,10 +127,14 @@ class OrphanedTransactionTest {
     }
 
     private static void sendOrphanedOffset(TestBroker broker, Topic groups, PartitionTarget partition) {
-        var offset = new GroupCommand.PartitionOffset(partition.key(), NAME, new OffsetAndMetadata(2, ""));
-        var commit = new GroupCommand.Commit(NAME, "", 0, List.of(offset), false);
+        var offset = GroupMessages.partitionOffset(partition.key(), NAME, new OffsetAndMetadata(2, ""));
+        var commit = GroupCommand.TransactionalCommit.newBuilder()
+                .setCommit(GroupCommand.Commit.newBuilder().setGroup(NAME).addOffsets(offset))
+                .setProducerId(ORPHAN)
+                .setTransactionNumber(1);
         Payload command = new CoordinatorJson<>(GroupCommand.class, GroupReply.class)
-                .encodeCommand(new GroupCommand.TransactionalCommit(commit, Optional.empty(), ORPHAN, 1, false));
+                .encodeCommand(
+                        GroupCommand.newBuilder().setTransactionalCommit(commit).build());
         int index = KeyPartitioner.forKey(Bytes.utf8(NAME), groups.getPartitionsCount());
         send(
                 broker,

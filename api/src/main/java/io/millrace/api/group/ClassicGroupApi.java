@@ -5,6 +5,7 @@ import static io.millrace.api.group.GroupRequestValidator.checkGroup;
 import static io.millrace.api.group.GroupRequestValidator.checkGroupOrEmpty;
 import static io.millrace.api.group.GroupRequestValidator.checkOptional;
 
+import com.google.protobuf.ByteString;
 import io.millrace.api.metadata.LeaderHints;
 import io.millrace.api.metadata.TopicLookup;
 import io.millrace.api.request.AccessControl;
@@ -15,24 +16,27 @@ import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredMember;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.classic.ClassicGroups;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
-import io.millrace.coordinator.group.state.MemberSettings;
+import io.millrace.coordinator.group.state.ConsumerGroup;
+import io.millrace.coordinator.group.state.GroupMessages;
+import io.millrace.coordinator.group.state.Member;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.Bytes;
+import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
-import java.util.ArrayList;
-import java.util.HashMap;
+import io.millrace.protocol.v1.GroupState;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -62,7 +66,15 @@ public final class ClassicGroupApi {
     public enum AssignmentState {
         EMPTY,
         REBALANCING,
-        STABLE
+        STABLE;
+
+        public static AssignmentState of(GroupState state) {
+            return switch (state) {
+                case GROUP_STATE_EMPTY -> EMPTY;
+                case GROUP_STATE_STABLE -> STABLE;
+                case GROUP_STATE_REBALANCING, GROUP_STATE_UNSPECIFIED, UNRECOGNIZED -> REBALANCING;
+            };
+        }
     }
 
     /** @param phase present for a classic group */
@@ -130,77 +142,93 @@ public final class ClassicGroupApi {
         checkGroup(group);
         ClassicError invalid = validate(command);
         if (invalid != ClassicError.NONE) {
-            return CompletableFuture.completedFuture(new ClassicReply.Status(invalid));
+            return CompletableFuture.completedFuture(ClassicMessages.status(invalid));
         }
-        Owner caller = command instanceof ClassicCommand.Leave ? groupAccess.remover(context) : access.owner(context);
+        Owner caller = command.hasLeave() ? groupAccess.remover(context) : access.owner(context);
         long holdMillis = holdMillis(command);
         long timeoutMillis = holdMillis * 10 / 9 + timeouts.timeoutMillis(context);
+        GroupCommand request = GroupCommand.newBuilder()
+                .setClassic(GroupCommand.Classic.newBuilder().setGroup(group).setCommand(command))
+                .build();
         // Without a coordinator the request fails now. Otherwise it would wait for one until its long deadline.
         return coordinator(group, context)
-                .thenCompose(known -> groups.as(caller)
-                        .ask(
-                                group,
-                                new GroupCommand.Classic(group, command),
-                                GroupReply.Classic.class,
-                                holdMillis,
-                                timeoutMillis))
+                .thenCompose(known -> groups.as(caller).ask(request, holdMillis, timeoutMillis))
                 .thenApply(response -> {
                     access.require(context, Operation.READ, Resource.group(group)); // the rights may have changed
-                    return response.reply();
+                    return response.getClassic();
                 });
     }
 
     private static long holdMillis(ClassicCommand command) {
-        if (command instanceof ClassicCommand.Join join) {
-            return Math.min(HOLD_MILLIS_MAX, join.member().rebalanceTimeoutMillis() + HOLD_MARGIN_MILLIS);
-        }
-        return command instanceof ClassicCommand.Sync ? HOLD_MILLIS_MAX : 0;
+        return switch (command.getTypeCase()) {
+            case JOIN ->
+                Math.min(
+                        HOLD_MILLIS_MAX,
+                        command.getJoin().getMember().getRebalanceTimeoutMillis() + HOLD_MARGIN_MILLIS);
+            case SYNC -> HOLD_MILLIS_MAX;
+            case HEARTBEAT, LEAVE, TYPE_NOT_SET -> 0;
+        };
     }
 
     /** Checks the fields, and that the command fits into a message between brokers. */
     private ClassicError validate(ClassicCommand command) {
-        if (command instanceof ClassicCommand.Join join) {
-            ClassicMember member = join.member();
-            validate(new ClassicCommand.Identity(member.id(), member.instanceId()));
-            checkOptional("protocol_type", join.protocolType());
-            check(
-                    member.protocols().size() <= PROTOCOLS_MAX,
-                    "protocols",
-                    "must have at most " + PROTOCOLS_MAX + " entries");
-            member.protocols().forEach(protocol -> checkOptional("protocols.name", protocol.name()));
-            if (member.sessionTimeoutMillis()
-                            < settings.classicSessionTimeoutMin().toMillis()
-                    || member.sessionTimeoutMillis()
-                            > settings.classicSessionTimeoutMax().toMillis()) {
-                return ClassicError.INVALID_SESSION_TIMEOUT;
+        switch (command.getTypeCase()) {
+            case JOIN -> {
+                ClassicCommand.Join join = command.getJoin();
+                ClassicMember member = join.getMember();
+                validate(ClassicMessages.identity(member.getId(), member.getInstanceId()));
+                checkOptional("protocol_type", join.getProtocolType());
+                check(
+                        member.getProtocolsList().size() <= PROTOCOLS_MAX,
+                        "protocols",
+                        "must have at most " + PROTOCOLS_MAX + " entries");
+                member.getProtocolsList().forEach(protocol -> checkOptional("protocols.name", protocol.getName()));
+                if (member.getSessionTimeoutMillis()
+                                < settings.classicSessionTimeoutMin().toMillis()
+                        || member.getSessionTimeoutMillis()
+                                > settings.classicSessionTimeoutMax().toMillis()) {
+                    return ClassicError.INVALID_SESSION_TIMEOUT;
+                }
+                check(member.getRebalanceTimeoutMillis() > 0, "rebalance_timeout_millis", "must be positive");
+                checkBytes(
+                        "the member's metadata",
+                        ClassicMessages.sizeBytes(member),
+                        ClassicGroups.GROUP_METADATA_BYTES_MAX);
             }
-            check(member.rebalanceTimeoutMillis() > 0, "rebalance_timeout_millis", "must be positive");
-            checkBytes("the member's metadata", member.sizeBytes(), ClassicGroups.GROUP_METADATA_BYTES_MAX);
-        } else if (command instanceof ClassicCommand.Sync sync) {
-            validate(sync.sender());
-            checkOptional("protocol_type", sync.protocolType());
-            checkOptional("protocol_name", sync.protocol());
-            check(
-                    sync.assignments().size() <= MEMBERS_MAX,
-                    "assignments",
-                    "must have at most " + MEMBERS_MAX + " entries");
-            sync.assignments().keySet().forEach(id -> checkOptional("assignments.member_id", id));
-            checkBytes(
-                    "the group's assignment",
-                    sync.assignments().values().stream().mapToLong(Bytes::size).sum(),
-                    ClassicGroups.GROUP_ASSIGNMENT_BYTES_MAX);
-        } else if (command instanceof ClassicCommand.Heartbeat heartbeat) {
-            validate(heartbeat.sender());
-        } else if (command instanceof ClassicCommand.Leave leave) {
-            check(leave.members().size() <= MEMBERS_MAX, "members", "must have at most " + MEMBERS_MAX + " entries");
-            leave.members().forEach(ClassicGroupApi::validate);
+            case SYNC -> {
+                ClassicCommand.Sync sync = command.getSync();
+                validate(sync.getSender());
+                checkOptional("protocol_type", sync.getProtocolType());
+                checkOptional("protocol_name", sync.getProtocol());
+                check(
+                        sync.getAssignmentsMap().size() <= MEMBERS_MAX,
+                        "assignments",
+                        "must have at most " + MEMBERS_MAX + " entries");
+                sync.getAssignmentsMap().keySet().forEach(id -> checkOptional("assignments.member_id", id));
+                checkBytes(
+                        "the group's assignment",
+                        sync.getAssignmentsMap().values().stream()
+                                .mapToLong(ByteString::size)
+                                .sum(),
+                        ClassicGroups.GROUP_ASSIGNMENT_BYTES_MAX);
+            }
+            case HEARTBEAT -> validate(command.getHeartbeat().getSender());
+            case LEAVE -> {
+                ClassicCommand.Leave leave = command.getLeave();
+                check(
+                        leave.getMembersList().size() <= MEMBERS_MAX,
+                        "members",
+                        "must have at most " + MEMBERS_MAX + " entries");
+                leave.getMembersList().forEach(ClassicGroupApi::validate);
+            }
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the command has no type");
         }
         return ClassicError.NONE;
     }
 
     static void validate(ClassicCommand.Identity identity) {
-        checkOptional("member_id", identity.memberId());
-        checkOptional("instance_id", identity.instanceId());
+        checkOptional("member_id", identity.getMemberId());
+        checkOptional("instance_id", identity.getInstanceId());
     }
 
     static void checkBytes(String what, long bytes, long limitBytes) {
@@ -216,68 +244,60 @@ public final class ClassicGroupApi {
                 .thenApply(coordinators -> coordinators.stream()
                         .flatMap(coordinator -> coordinator.groups().stream())
                         .filter(group ->
-                                seesAll || access.allows(context, Operation.DESCRIBE, Resource.group(group.group())))
-                        .map(group -> new GroupOverview(
-                                group.group(),
-                                group.classic()
-                                        .map(GroupReply.ClassicSummary::protocolType)
-                                        .orElse(ConsumerProtocol.PROTOCOL_TYPE),
-                                AssignmentState.valueOf(group.state().name()),
-                                group.classic().map(GroupReply.ClassicSummary::phase)))
+                                seesAll || access.allows(context, Operation.DESCRIBE, Resource.group(group.getGroup())))
+                        .map(ClassicGroupApi::overview)
                         .toList());
+    }
+
+    private static GroupOverview overview(GroupReply.Summary group) {
+        return new GroupOverview(
+                group.getGroup(),
+                group.hasClassic() ? group.getClassic().getProtocolType() : ConsumerProtocol.PROTOCOL_TYPE,
+                AssignmentState.of(group.getState()),
+                group.hasClassic() ? Optional.of(group.getClassic().getPhase()) : Optional.empty());
     }
 
     /** Describes a classic or native group. As in Kafka, a group with KIP-848 members is unknown. */
     public CompletionStage<ClassicGroupMetadata> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkGroupOrEmpty(group);
-        return groups.ask(
-                        group,
-                        new GroupCommand.DescribeClassic(group),
-                        GroupReply.class,
-                        timeouts.timeoutMillis(context))
+        return groups.ask(GroupCommand.newBuilder().setDescribeClassic(group).build(), timeouts.timeoutMillis(context))
                 .thenApply(reply -> {
-                    if (reply instanceof GroupReply.Described described) {
-                        if (described.usesConsumerProtocol()) {
-                            throw new ApiError.UnknownGroup(group).asException();
-                        }
-                        groupAccess.requireDescription(context, described);
-                        return asClassic(described);
+                    if (reply.hasClassicDescribed()) {
+                        return reply.getClassicDescribed();
+                    } else if (reply.getDescribed().getProtocol().equals(ConsumerGroup.CONSUMER_PROTOCOL)) {
+                        throw new ApiError.UnknownGroup(group).asException();
                     }
-                    return ((GroupReply.ClassicDescribed) reply).metadata();
+                    groupAccess.requireDescription(context, reply.getDescribed());
+                    return asClassic(reply.getDescribed());
                 });
     }
 
     private static ClassicGroupMetadata asClassic(GroupReply.Described group) {
-        List<ClassicMember> members = new ArrayList<>();
-        Map<String, Bytes> assignments = new HashMap<>();
-        group.members().forEach((id, member) -> {
-            MemberSettings settings = member.settings();
-            members.add(new ClassicMember(
-                    id,
-                    settings.instanceId(),
-                    "",
-                    "",
-                    (int) settings.sessionTimeoutMillis(),
-                    (int) settings.rebalanceTimeoutMillis(),
-                    List.of(new ClassicMember.Protocol(
-                            group.assignor(), ConsumerProtocol.writeSubscription(settings.topics()))),
-                    Owner.NONE));
-            assignments.put(
-                    id,
-                    ConsumerProtocol.writeAssignment(
-                            GroupConversions.partitions(member.ownedSince().keySet(), group.topicNames()).stream()
-                                    .map(owned -> new ConsumerProtocol.AssignedTopic(
-                                            owned.getTopic(), owned.getPartitionsList()))
-                                    .toList()));
-        });
         ClassicGroupMetadata.Phase phase =
-                switch (group.state()) {
+                switch (AssignmentState.of(group.getState())) {
                     case EMPTY -> ClassicGroupMetadata.Phase.EMPTY;
                     case REBALANCING -> ClassicGroupMetadata.Phase.COMPLETING_REBALANCE;
                     case STABLE -> ClassicGroupMetadata.Phase.STABLE;
                 };
-        return new ClassicGroupMetadata(
-                (int) group.epoch(), phase, ConsumerProtocol.PROTOCOL_TYPE, group.assignor(), "", members, assignments);
+        ClassicGroupMetadata.Builder classic = ClassicGroupMetadata.newBuilder()
+                .setGeneration((int) group.getEpoch())
+                .setPhase(phase)
+                .setProtocolType(ConsumerProtocol.PROTOCOL_TYPE)
+                .setProtocol(group.getAssignor());
+        for (StoredMember member : group.getMembersList()) {
+            Set<PartitionKey> owned = Member.of(member).ownedSince().keySet();
+            var assignment = GroupMessages.byTopic(owned, group.getTopicNamesMap()).stream()
+                    .map(topic -> new ConsumerProtocol.AssignedTopic(topic.getTopic(), topic.getPartitionsList()))
+                    .toList();
+            classic.addMembersBuilder()
+                    .setId(member.getMemberId())
+                    .setInstanceId(member.getInstanceId())
+                    .setAssignment(ConsumerProtocol.writeAssignment(assignment))
+                    .addProtocols(ClassicMember.Protocol.newBuilder()
+                            .setName(group.getAssignor())
+                            .setMetadata(ConsumerProtocol.writeSubscription(member.getTopicsList())));
+        }
+        return classic.build();
     }
 }

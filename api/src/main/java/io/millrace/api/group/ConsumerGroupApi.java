@@ -8,11 +8,13 @@ import static io.millrace.api.group.GroupRequestValidator.checkOptional;
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredConsumerTimeouts;
+import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.coordinator.group.state.ConsumerTimeouts;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.node.config.BrokerSettings;
 import io.millrace.node.error.ApiError;
@@ -20,16 +22,15 @@ import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.GroupState;
+import io.millrace.protocol.v1.HeartbeatResponse;
+import io.millrace.protocol.v1.TopicPartitions;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.SortedMap;
 import java.util.SortedSet;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
 
@@ -39,7 +40,7 @@ import java.util.concurrent.CompletionStage;
  */
 public final class ConsumerGroupApi {
     /** The field of the {@link ApiError.InvalidRequest} for a group whose members use another protocol. */
-    public static final String PROTOCOL_FIELD = GroupCommand.PROTOCOL_FIELD;
+    public static final String PROTOCOL_FIELD = GroupMessages.PROTOCOL_FIELD;
 
     public static final String SESSION_TIMEOUT = "consumer.session.timeout.ms";
     public static final String HEARTBEAT_INTERVAL = "consumer.heartbeat.interval.ms";
@@ -71,16 +72,13 @@ public final class ConsumerGroupApi {
             Optional<String> assignor,
             Optional<Map<Long, List<Integer>>> owned) {}
 
-    /** Some partitions of one topic. The name is empty if the topic has been deleted. */
-    public record TopicAssignment(long topicId, String topic, List<Integer> partitions) {}
-
     /** The response to a heartbeat. The assignment is absent if the member knows it. */
-    public record Renewal(int epoch, int heartbeatIntervalMillis, Optional<List<TopicAssignment>> assignment) {}
+    public record Renewal(int epoch, int heartbeatIntervalMillis, Optional<List<TopicPartitions>> assignment) {}
 
     /** A group with server-side assignment, whether its members are Kafka consumers or native ones. */
     public record ConsumerGroupState(int epoch, boolean stable, String assignor, List<MemberState> members) {}
 
-    /** A member. Strings that are not set are empty. */
+    /** A member. Strings that are not set are empty, and so is the name of a deleted topic. */
     public record MemberState(
             String memberId,
             int epoch,
@@ -92,8 +90,8 @@ public final class ConsumerGroupApi {
             String clientHost,
             List<String> topics,
             String pattern,
-            List<TopicAssignment> assignment,
-            List<TopicAssignment> target) {}
+            List<TopicPartitions> assignment,
+            List<TopicPartitions> target) {}
 
     /** A timeout of one group. The override is 0 if the group uses the broker's setting. */
     public record TimeoutSetting(String name, long overrideMillis, long defaultMillis) {}
@@ -120,33 +118,37 @@ public final class ConsumerGroupApi {
         access.require(context, Operation.READ, Resource.group(request.group()));
         access.requireTopics(context, Operation.DESCRIBE, request.topics().orElse(List.of()).stream());
         validate(request);
-        GroupCommand command = new GroupCommand.ConsumerHeartbeat(
-                request.group(),
-                request.memberId(),
-                request.epoch(),
-                request.clientId().substring(0, Math.min(request.clientId().length(), CLIENT_ID_LENGTH_MAX)),
-                GroupConversions.subscriber(context),
-                settings.sessionTimeout().toMillis(),
-                new GroupCommand.SettingsChanges(
-                        request.instanceId(),
-                        request.rack(),
-                        request.rebalanceTimeoutMillis(),
-                        request.topics().map(ConsumerGroupApi::subscribable),
-                        request.pattern(),
-                        request.assignor().map(name -> name.equals(UNIFORM) ? AssignorRegistry.STICKY : name)),
-                request.owned().map(ConsumerGroupApi::partitionKeys));
+        String clientId = request.clientId();
+        var heartbeat = GroupCommand.ConsumerHeartbeat.newBuilder()
+                .setGroup(request.group())
+                .setMemberId(request.memberId())
+                .setEpoch(request.epoch())
+                .setClientId(clientId.substring(0, Math.min(clientId.length(), CLIENT_ID_LENGTH_MAX)))
+                .setClient(GroupConversions.subscriber(context).toStored())
+                .setSessionTimeoutMillis(settings.sessionTimeout().toMillis())
+                .setInstanceId(request.instanceId());
+        request.rack().ifPresent(heartbeat::setRack);
+        request.rebalanceTimeoutMillis().ifPresent(heartbeat::setRebalanceTimeoutMillis);
+        request.topics().ifPresent(topics -> heartbeat.getTopicsBuilder().addAllNames(subscribable(topics)));
+        request.pattern().ifPresent(heartbeat::setPattern);
+        request.assignor()
+                .ifPresent(name -> heartbeat.setAssignor(name.equals(UNIFORM) ? AssignorRegistry.STICKY : name));
+        request.owned()
+                .ifPresent(owned ->
+                        heartbeat.getOwnedBuilder().addAllPartitions(GroupMessages.refs(partitionKeys(owned))));
+        GroupCommand command =
+                GroupCommand.newBuilder().setConsumerHeartbeat(heartbeat).build();
         return groups.as(access.owner(context))
-                .ask(request.group(), command, GroupReply.ConsumerAssigned.class, timeout(context))
+                .ask(command, timeout(context))
+                .thenApply(GroupReply::getConsumerAssigned)
                 .thenApply(reply -> {
-                    GroupReply.Assigned current = reply.current();
-                    groupAccess.requireWithoutNaming(
-                            context, Operation.DESCRIBE, current.topicNames().values().stream());
+                    HeartbeatResponse current = reply.getCurrent();
+                    groupAccess.requireAssignedTopics(context, Operation.DESCRIBE, current);
                     return new Renewal(
-                            Math.toIntExact(current.memberEpoch()),
-                            (int) reply.overrides().orElse(defaults()).heartbeatMillis(),
-                            reply.mustBeSent()
-                                    ? Optional.of(byTopic(current.assignment(), current.topicNames()))
-                                    : Optional.empty());
+                            Math.toIntExact(current.getMemberEpoch()),
+                            (int) GroupMessages.effectiveTimeouts(reply.getOverrides(), defaults())
+                                    .getHeartbeatMillis(),
+                            reply.getMustBeSent() ? Optional.of(current.getAssignmentList()) : Optional.empty());
                 });
     }
 
@@ -188,29 +190,30 @@ public final class ConsumerGroupApi {
         access.require(context, Operation.READ, Resource.group(group));
         checkGroup(group);
         checkName("member_id", memberId);
+        var leave = GroupCommand.Leave.newBuilder()
+                .setGroup(group)
+                .setMemberId(memberId)
+                .setRetainAssignment(temporarily);
         return groups.as(access.owner(context))
-                .ask(
-                        group,
-                        new GroupCommand.Leave(group, memberId, temporarily),
-                        GroupReply.Done.class,
-                        timeout(context));
+                .ask(GroupCommand.newBuilder().setLeave(leave).build(), timeout(context));
     }
 
     /** Describes a group. Returns empty if it is a classic group. */
     public CompletionStage<Optional<ConsumerGroupState>> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkGroup(group);
-        return groups.ask(group, new GroupCommand.DescribeClassic(group), GroupReply.class, timeout(context))
+        return groups.ask(GroupCommand.newBuilder().setDescribeClassic(group).build(), timeout(context))
                 .thenApply(reply -> {
-                    if (!(reply instanceof GroupReply.Described described)) {
+                    if (!reply.hasDescribed()) {
                         return Optional.empty();
                     }
+                    GroupReply.Described described = reply.getDescribed();
                     groupAccess.requireDescription(context, described);
                     return Optional.of(new ConsumerGroupState(
-                            Math.toIntExact(described.epoch()),
-                            described.state() == GroupReply.State.STABLE,
-                            described.assignor().equals(AssignorRegistry.STICKY) ? UNIFORM : described.assignor(),
-                            described.members().entrySet().stream()
+                            Math.toIntExact(described.getEpoch()),
+                            described.getState() == GroupState.GROUP_STATE_STABLE,
+                            described.getAssignor().equals(AssignorRegistry.STICKY) ? UNIFORM : described.getAssignor(),
+                            Member.byId(described.getMembersList()).entrySet().stream()
                                     .map(member -> stateOf(member.getKey(), member.getValue(), described))
                                     .toList()));
                 });
@@ -225,12 +228,12 @@ public final class ConsumerGroupApi {
                 .thenApply(overrides -> List.of(
                         new TimeoutSetting(
                                 SESSION_TIMEOUT,
-                                overrides.sessionMillis(),
-                                defaults().sessionMillis()),
+                                overrides.getSessionMillis(),
+                                defaults().getSessionMillis()),
                         new TimeoutSetting(
                                 HEARTBEAT_INTERVAL,
-                                overrides.heartbeatMillis(),
-                                defaults().heartbeatMillis())));
+                                overrides.getHeartbeatMillis(),
+                                defaults().getHeartbeatMillis())));
     }
 
     /** Sets overrides by name, and creates the group if necessary. 0 removes an override. */
@@ -247,28 +250,29 @@ public final class ConsumerGroupApi {
                         () -> configure(group, millis, false, context));
     }
 
-    private CompletionStage<ConsumerTimeouts> configure(
+    private CompletionStage<StoredConsumerTimeouts> configure(
             String group, Map<String, Long> millis, boolean validateOnly, RequestContext context) {
         checkGroup(group);
-        var command = new GroupCommand.Configure(
-                group,
-                Optional.ofNullable(millis.get(SESSION_TIMEOUT)),
-                Optional.ofNullable(millis.get(HEARTBEAT_INTERVAL)),
-                defaults(),
-                validateOnly);
+        var change = GroupCommand.Configure.newBuilder()
+                .setGroup(group)
+                .setDefaults(defaults())
+                .setValidateOnly(validateOnly);
+        Optional.ofNullable(millis.get(SESSION_TIMEOUT)).ifPresent(change::setSessionMillis);
+        Optional.ofNullable(millis.get(HEARTBEAT_INTERVAL)).ifPresent(change::setHeartbeatMillis);
         return groups.as(access.owner(context))
-                .ask(group, command, GroupReply.Configured.class, timeout(context))
-                .thenApply(GroupReply.Configured::overrides);
+                .ask(GroupCommand.newBuilder().setConfigure(change).build(), timeout(context))
+                .thenApply(GroupReply::getConfigured);
     }
 
-    private ConsumerTimeouts defaults() {
-        return new ConsumerTimeouts(
-                settings.sessionTimeout().toMillis(),
-                settings.heartbeatInterval().toMillis());
+    private StoredConsumerTimeouts defaults() {
+        return StoredConsumerTimeouts.newBuilder()
+                .setSessionMillis(settings.sessionTimeout().toMillis())
+                .setHeartbeatMillis(settings.heartbeatInterval().toMillis())
+                .build();
     }
 
     private static MemberState stateOf(String id, Member member, GroupReply.Described group) {
-        boolean classic = group.classicMemberIds().contains(id);
+        boolean classic = group.getClassicMemberIdsList().contains(id);
         return new MemberState(
                 id,
                 Math.toIntExact(member.epoch()),
@@ -276,28 +280,19 @@ public final class ConsumerGroupApi {
                 member.temporarilyLeft(),
                 member.settings().instanceId(),
                 member.settings().rack(),
-                member.kafkaConsumer().map(Member.KafkaConsumer::clientId).orElse(""),
-                member.kafkaConsumer().map(Member.KafkaConsumer::clientHost).orElse(""),
+                member.kafkaConsumer().map(StoredKafkaConsumer::getClientId).orElse(""),
+                member.kafkaConsumer().map(StoredKafkaConsumer::getClientHost).orElse(""),
                 List.copyOf(member.settings().topics()),
                 member.settings().pattern(),
-                byTopic(member.ownedSince().keySet(), group.topicNames()),
-                byTopic(classic ? member.ownedSince().keySet() : member.target(), group.topicNames()));
+                GroupMessages.byTopic(member.ownedSince().keySet(), group.getTopicNamesMap()),
+                GroupMessages.byTopic(
+                        classic ? member.ownedSince().keySet() : member.target(), group.getTopicNamesMap()));
     }
 
     private static Set<PartitionKey> partitionKeys(Map<Long, List<Integer>> byTopicId) {
         Set<PartitionKey> keys = new TreeSet<>();
         byTopicId.forEach((id, partitions) -> partitions.forEach(number -> keys.add(new PartitionKey(id, number))));
         return keys;
-    }
-
-    private static List<TopicAssignment> byTopic(Collection<PartitionKey> keys, SortedMap<Long, String> topicNames) {
-        SortedMap<Long, List<Integer>> byId = new TreeMap<>();
-        keys.forEach(key ->
-                byId.computeIfAbsent(key.topicId(), id -> new ArrayList<>()).add(key.partition()));
-        return byId.entrySet().stream()
-                .map(topic -> new TopicAssignment(
-                        topic.getKey(), topicNames.getOrDefault(topic.getKey(), ""), topic.getValue()))
-                .toList();
     }
 
     private long timeout(RequestContext context) {

@@ -2,11 +2,13 @@ package io.millrace.api.group;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
+import io.millrace.protocol.v1.HeartbeatResponse;
+import io.millrace.protocol.v1.TopicPartitions;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -30,21 +32,25 @@ final class GroupAccess {
     }
 
     /** Checks the result of a heartbeat, because the member's rights may have changed since it joined. */
-    void requireAssignment(RequestContext caller, String group, GroupReply.Assigned assigned) {
+    void requireAssignment(RequestContext caller, String group, HeartbeatResponse assigned) {
         access.require(caller, Operation.READ, Resource.group(group));
-        requireWithoutNaming(caller, Operation.READ, assigned.topicNames().values().stream());
+        requireAssignedTopics(caller, Operation.READ, assigned);
+    }
+
+    void requireAssignedTopics(RequestContext caller, Operation operation, HeartbeatResponse assigned) {
+        Stream<String> topics = assigned.getAssignmentList().stream().map(TopicPartitions::getTopic);
+        requireWithoutNaming(caller, operation, topics.filter(name -> !name.isEmpty())); // a deleted topic has no name
     }
 
     /** As in Kafka, a group can be described only by a caller that may describe all of its topics. */
     void requireDescription(RequestContext caller, GroupReply.Described group) {
-        Stream<String> subscribed =
-                group.members().values().stream().flatMap(member -> member.settings().topics().stream());
+        Stream<String> subscribed = group.getMembersList().stream().flatMap(member -> member.getTopicsList().stream());
         requireWithoutNaming(
-                caller, Operation.DESCRIBE, Stream.concat(group.topicNames().values().stream(), subscribed));
+                caller, Operation.DESCRIBE, Stream.concat(group.getTopicNamesMap().values().stream(), subscribed));
     }
 
     /** Checks topics that the request did not name. Only the audit log gets the name of one that is denied. */
-    void requireWithoutNaming(RequestContext caller, Operation operation, Stream<String> topics) {
+    private void requireWithoutNaming(RequestContext caller, Operation operation, Stream<String> topics) {
         if (!access.deniedTopics(caller, operation, topics).isEmpty()) {
             throw new ApiError.NotAuthorized(operation.name(), Resource.Type.TOPIC.name(), "").asException();
         }

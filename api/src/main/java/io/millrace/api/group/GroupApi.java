@@ -15,10 +15,13 @@ import io.millrace.api.request.RequestContext;
 import io.millrace.api.request.RequestTimeouts;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.error.ApiException;
@@ -117,24 +120,21 @@ public final class GroupApi {
         for (TopicPartitions of : request.getOwnedList()) {
             of.getPartitionsList().forEach(partition -> owned.add(new PartitionKey(of.getTopicId(), partition)));
         }
-        GroupCommand.Heartbeat heartbeat = new GroupCommand.Heartbeat(
-                request.getGroup(),
-                request.getMemberId(),
-                request.getMemberEpoch(),
-                request.hasSubscription()
-                        ? Optional.of(membership(request.getSubscription(), context))
-                        : Optional.empty(),
-                owned);
+        var heartbeat = GroupCommand.Heartbeat.newBuilder()
+                .setGroup(request.getGroup())
+                .setMemberId(request.getMemberId())
+                .setEpoch(request.getMemberEpoch())
+                .addAllOwned(GroupMessages.refs(owned));
+        if (request.hasSubscription()) {
+            heartbeat.setSettings(membership(request.getSubscription(), context).toStored());
+        }
+        GroupCommand command = GroupCommand.newBuilder().setHeartbeat(heartbeat).build();
         return groups.as(access.owner(context))
-                .ask(
-                        request.getGroup(),
-                        heartbeat,
-                        GroupReply.Assigned.class,
-                        wait,
-                        timeouts.timeoutMillis(context, TIMEOUT.plusMillis(wait)))
+                .ask(command, wait, timeouts.timeoutMillis(context, TIMEOUT.plusMillis(wait)))
+                .thenApply(GroupReply::getAssigned)
                 .thenApply(assigned -> {
                     groupAccess.requireAssignment(context, request.getGroup(), assigned);
-                    return GroupConversions.heartbeat(assigned);
+                    return assigned;
                 });
     }
 
@@ -151,13 +151,12 @@ public final class GroupApi {
     private CompletionStage<LeaveGroupResponse> leave(LeaveGroupRequest request, Owner caller, RequestContext context) {
         checkGroup(request.getGroup());
         checkName("member_id", request.getMemberId());
+        var leave = GroupCommand.Leave.newBuilder()
+                .setGroup(request.getGroup())
+                .setMemberId(request.getMemberId())
+                .setRetainAssignment(request.getRetainAssignment());
         return groups.as(caller)
-                .ask(
-                        request.getGroup(),
-                        new GroupCommand.Leave(
-                                request.getGroup(), request.getMemberId(), request.getRetainAssignment()),
-                        GroupReply.Done.class,
-                        timeout(context))
+                .ask(GroupCommand.newBuilder().setLeave(leave).build(), timeout(context))
                 .thenApply(done -> LeaveGroupResponse.getDefaultInstance());
     }
 
@@ -220,7 +219,7 @@ public final class GroupApi {
                 .thenApply(problem -> problem.isPresent()
                         ? ValidatedOffset.rejected(problem.get())
                         : new ValidatedOffset(
-                                Optional.of(new GroupCommand.PartitionOffset(
+                                Optional.of(GroupMessages.partitionOffset(
                                         target.key(),
                                         target.topic(),
                                         new OffsetAndMetadata(commit.getOffset(), commit.getMetadata()))),
@@ -231,8 +230,13 @@ public final class GroupApi {
             CommitOffsetsRequest request, List<ValidatedOffset> validated, long timeoutMillis, RequestContext context) {
         List<GroupCommand.PartitionOffset> valid =
                 validated.stream().flatMap(one -> one.offset().stream()).toList();
-        GroupCommand.Commit commit = new GroupCommand.Commit(
-                request.getGroup(), request.getMemberId(), request.getMemberEpoch(), valid, request.getAllowRewind());
+        GroupCommand.Commit commit = GroupCommand.Commit.newBuilder()
+                .setGroup(request.getGroup())
+                .setMemberId(request.getMemberId())
+                .setEpoch(request.getMemberEpoch())
+                .addAllOffsets(valid)
+                .setAllowRewind(request.getAllowRewind())
+                .build();
         CompletionStage<GroupReply> reply;
         if (request.hasTransaction()) {
             validated.forEach(one -> one.error().ifPresent(error -> {
@@ -241,29 +245,30 @@ public final class GroupApi {
             reply = transactions.commit(
                     claimOf(request.getTransaction()), commit, Optional.empty(), timeoutMillis, context);
         } else {
-            reply = groups.as(access.owner(context)).ask(request.getGroup(), commit, GroupReply.class, timeoutMillis);
+            reply = groups.as(access.owner(context))
+                    .ask(GroupCommand.newBuilder().setCommit(commit).build(), timeoutMillis);
         }
-        return reply.thenApply(GroupReply.OffsetsCommitted.class::cast).thenApply(committed -> {
+        return reply.thenApply(GroupReply::getOffsetsCommitted).thenApply(committed -> {
             CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
-            int next = 0;
+            var outcomes = committed.getOutcomesList().iterator();
             for (int i = 0; i < validated.size(); i++) {
-                GroupReply.CommitOutcome outcome = validated.get(i).error().isPresent()
-                        ? new GroupReply.CommitOutcome(
-                                Optional.empty(), validated.get(i).error())
-                        : committed.outcomes().get(next++);
-                response.addResults(result(request.getOffsets(i), outcome));
+                CommitResult.Builder result = response.addResultsBuilder()
+                        .setTopic(ClientText.escape(request.getOffsets(i).getTopic()))
+                        .setPartition(request.getOffsets(i).getPartition());
+                Optional<ApiError> invalid = validated.get(i).error();
+                invalid.ifPresentOrElse(
+                        error -> result.setError(error.toProto()), () -> setOutcome(result, outcomes.next()));
             }
             return response.build();
         });
     }
 
-    private static CommitResult result(PartitionCommit commit, GroupReply.CommitOutcome outcome) {
-        CommitResult.Builder result = CommitResult.newBuilder()
-                .setTopic(ClientText.escape(commit.getTopic()))
-                .setPartition(commit.getPartition());
-        outcome.offset().ifPresent(result::setCommittedOffset);
-        outcome.error().ifPresent(failure -> result.setError(failure.toProto()));
-        return result.build();
+    private static void setOutcome(CommitResult.Builder result, GroupReply.CommitOutcome outcome) {
+        if (outcome.hasError()) {
+            result.setError(CommonMessages.decode(outcome.getError()).toProto());
+        } else {
+            result.setCommittedOffset(outcome.getOffset());
+        }
     }
 
     public CompletionStage<FetchOffsetsResponse> fetchOffsets(FetchOffsetsRequest request, RequestContext context) {
@@ -276,28 +281,28 @@ public final class GroupApi {
         checkOptional("member_id", request.getMemberId());
         Set<PartitionKey> requested = new HashSet<>();
         targets(request.getPartitionsList()).forEach(target -> requested.add(target.key()));
-        return groups.ask(
-                        request.getGroup(),
-                        new GroupCommand.FetchOffsets(
-                                request.getGroup(),
-                                request.getMemberId(),
-                                request.getMemberEpoch(),
-                                request.getRequireStable()),
-                        GroupReply.Offsets.class,
-                        timeout(context))
+        var fetch = GroupCommand.FetchOffsets.newBuilder()
+                .setGroup(request.getGroup())
+                .setMemberId(request.getMemberId())
+                .setEpoch(request.getMemberEpoch())
+                .setRequireStable(request.getRequireStable());
+        return groups.ask(GroupCommand.newBuilder().setFetchOffsets(fetch).build(), timeout(context))
+                .thenApply(GroupReply::getOffsets)
                 .thenApply(offsets -> {
                     Predicate<PartitionKey> selected = request.getPartitionsCount() == 0
                             ? key -> access.visibleTopics(context)
-                                    .test(offsets.topicNames().getOrDefault(key.topicId(), ""))
+                                    .test(offsets.getTopicNamesMap().getOrDefault(key.topicId(), ""))
                             : requested::contains;
                     if (request.getRequireStable()
-                            && offsets.unstable().stream().anyMatch(selected)) {
+                            && GroupMessages.keys(offsets.getUnstableList()).stream()
+                                    .anyMatch(selected)) {
                         throw new ApiError.UnstableOffsets(request.getGroup()).asException();
                     }
                     FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
-                    for (GroupReply.OffsetEntry offset : offsets.offsets()) {
-                        if (offset.committed().isPosition() && selected.test(offset.partition())) {
-                            response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
+                    for (StoredOffset offset : offsets.getOffsetsList()) {
+                        if (OffsetAndMetadata.of(offset).isPosition()
+                                && selected.test(GroupMessages.partitionOf(offset))) {
+                            response.addOffsets(GroupConversions.offset(offset, offsets.getTopicNamesMap()));
                         }
                     }
                     return response.build();
@@ -404,7 +409,7 @@ public final class GroupApi {
                         coordinator.partition(),
                         coordinator.groups().stream()
                                 .filter(group ->
-                                        access.allows(context, Operation.DESCRIBE, Resource.group(group.group())))
+                                        access.allows(context, Operation.DESCRIBE, Resource.group(group.getGroup())))
                                 .toList()))
                 .toList());
     }
@@ -436,10 +441,7 @@ public final class GroupApi {
     private CompletionStage<DeleteGroupResponse> delete(DeleteGroupRequest request, RequestContext context) {
         checkGroupOrEmpty(request.getGroup());
         return groups.ask(
-                        request.getGroup(),
-                        new GroupCommand.Delete(request.getGroup()),
-                        GroupReply.Done.class,
-                        timeout(context))
+                        GroupCommand.newBuilder().setDelete(request.getGroup()).build(), timeout(context))
                 .thenApply(done -> DeleteGroupResponse.getDefaultInstance());
     }
 

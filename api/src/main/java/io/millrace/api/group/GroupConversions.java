@@ -1,8 +1,10 @@
 package io.millrace.api.group;
 
 import io.millrace.api.request.RequestContext;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.protocol.PartitionKey;
@@ -10,35 +12,19 @@ import io.millrace.protocol.v1.CommittedOffset;
 import io.millrace.protocol.v1.DescribeGroupResponse;
 import io.millrace.protocol.v1.GroupMember;
 import io.millrace.protocol.v1.GroupPartition;
-import io.millrace.protocol.v1.GroupState;
 import io.millrace.protocol.v1.GroupSummary;
-import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.ListGroupsResponse;
 import io.millrace.protocol.v1.OffsetReset;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
-import io.millrace.protocol.v1.TopicPartitions;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.SortedMap;
-import java.util.TreeMap;
 
 /** Conversions from group state to protobuf messages. */
 final class GroupConversions {
     private GroupConversions() {}
-
-    static HeartbeatResponse heartbeat(GroupReply.Assigned assigned) {
-        return HeartbeatResponse.newBuilder()
-                .setMemberEpoch(assigned.memberEpoch())
-                .addAllAssignment(partitions(assigned.assignment(), assigned.topicNames()))
-                .setHeartbeatIntervalMillis((int) assigned.heartbeatIntervalMillis())
-                .setSessionTimeoutMillis((int) assigned.sessionTimeoutMillis())
-                .setRebalanceTimeoutMillis((int) assigned.rebalanceTimeoutMillis())
-                .build();
-    }
 
     static MemberSettings.Subscriber subscriber(RequestContext caller) {
         return new MemberSettings.Subscriber(
@@ -60,25 +46,14 @@ final class GroupConversions {
                         .toList());
     }
 
-    static List<TopicPartitions> partitions(Collection<PartitionKey> partitions, SortedMap<Long, String> names) {
-        SortedMap<Long, TopicPartitions.Builder> byTopic = new TreeMap<>();
-        for (PartitionKey partition : partitions) {
-            byTopic.computeIfAbsent(
-                            partition.topicId(),
-                            id -> TopicPartitions.newBuilder().setTopicId(id).setTopic(names.getOrDefault(id, "")))
-                    .addPartitions(partition.partition());
-        }
-        return byTopic.values().stream().map(TopicPartitions.Builder::build).toList();
-    }
-
-    static CommittedOffset offset(GroupReply.OffsetEntry offset, SortedMap<Long, String> names) {
-        PartitionKey partition = offset.partition();
+    static CommittedOffset offset(StoredOffset offset, Map<Long, String> names) {
+        PartitionKey partition = GroupMessages.partitionOf(offset);
         return CommittedOffset.newBuilder()
                 .setTopic(names.getOrDefault(partition.topicId(), ""))
                 .setTopicId(partition.topicId())
                 .setPartition(partition.partition())
-                .setOffset(offset.committed().offset())
-                .setMetadata(offset.committed().metadata())
+                .setOffset(offset.getOffset())
+                .setMetadata(offset.getMetadata())
                 .build();
     }
 
@@ -87,10 +62,10 @@ final class GroupConversions {
         for (GroupCoordinatorClient.CoordinatorGroups coordinator : coordinators) {
             for (GroupReply.Summary group : coordinator.groups()) {
                 groups.add(GroupSummary.newBuilder()
-                        .setGroup(group.group())
-                        .setState(state(group.state()))
-                        .setMembers(group.members())
-                        .setProtocol(group.protocol())
+                        .setGroup(group.getGroup())
+                        .setState(group.getState())
+                        .setMembers(group.getMembers())
+                        .setProtocol(group.getProtocol())
                         .setCoordinatorPartition(coordinator.partition())
                         .build());
             }
@@ -102,18 +77,19 @@ final class GroupConversions {
     static DescribeGroupResponse description(GroupCoordinatorClient.Description description, int coordinatorPartition) {
         GroupReply.Described group = description.group();
         DescribeGroupResponse.Builder builder = DescribeGroupResponse.newBuilder()
-                .setGroup(group.group())
-                .setState(state(group.state()))
-                .setEpoch(group.epoch())
-                .setProtocol(group.protocol())
-                .setAssignor(group.assignor())
+                .setGroup(group.getGroup())
+                .setState(group.getState())
+                .setEpoch(group.getEpoch())
+                .setProtocol(group.getProtocol())
+                .setAssignor(group.getAssignor())
                 .setCoordinatorPartition(coordinatorPartition);
-        group.members().forEach((id, member) -> builder.addMembers(member(id, member, group.topicNames())));
+        Member.byId(group.getMembersList())
+                .forEach((id, member) -> builder.addMembers(member(id, member, group.getTopicNamesMap())));
         description.partitions().forEach(partition -> builder.addPartitions(partition(partition)));
         return builder.build();
     }
 
-    private static GroupMember member(String id, Member member, SortedMap<Long, String> names) {
+    private static GroupMember member(String id, Member member, Map<Long, String> names) {
         MemberSettings membership = member.settings();
         return GroupMember.newBuilder()
                 .setMemberId(id)
@@ -126,8 +102,8 @@ final class GroupConversions {
                         .setAssignor(membership.assignor())
                         .setSessionTimeoutMillis((int) membership.sessionTimeoutMillis())
                         .setRebalanceTimeoutMillis((int) membership.rebalanceTimeoutMillis()))
-                .addAllAssignment(partitions(member.ownedSince().keySet(), names))
-                .addAllRevoking(partitions(member.revokingSince().keySet(), names))
+                .addAllAssignment(GroupMessages.byTopic(member.ownedSince().keySet(), names))
+                .addAllRevoking(GroupMessages.byTopic(member.revokingSince().keySet(), names))
                 .setTemporarilyLeft(member.temporarilyLeft())
                 .build();
     }
@@ -153,13 +129,5 @@ final class GroupConversions {
                 .setAfter(reset.after());
         reset.before().ifPresent(builder::setBefore);
         return builder.build();
-    }
-
-    private static GroupState state(GroupReply.State state) {
-        return switch (state) {
-            case EMPTY -> GroupState.GROUP_STATE_EMPTY;
-            case REBALANCING -> GroupState.GROUP_STATE_REBALANCING;
-            case STABLE -> GroupState.GROUP_STATE_STABLE;
-        };
     }
 }

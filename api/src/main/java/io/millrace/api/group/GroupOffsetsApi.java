@@ -13,11 +13,12 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
-import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.protocol.PartitionKey;
@@ -27,7 +28,6 @@ import io.millrace.protocol.security.Resource;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -146,7 +146,7 @@ public final class GroupOffsetsApi {
             } else if (target != null) {
                 OffsetAndMetadata offset =
                         new OffsetAndMetadata(position.offset(), position.metadata(), position.leaderEpoch());
-                valid.put(position.partition(), new GroupCommand.PartitionOffset(target.key(), target.topic(), offset));
+                valid.put(position.partition(), GroupMessages.partitionOffset(target.key(), target.topic(), offset));
                 long escaped = position.metadata()
                         .chars()
                         .filter(c -> c < ' ' || c == '"' || c == '\\' || Character.isSurrogate((char) c))
@@ -162,24 +162,30 @@ public final class GroupOffsetsApi {
         if (valid.isEmpty()) {
             return CompletableFuture.completedFuture(new CommitErrors(ClassicError.NONE, errors));
         }
-        GroupCommand.Commit commit =
-                new GroupCommand.Commit(group, sender.memberId(), generation, List.copyOf(valid.values()), true);
+        GroupCommand.Commit commit = GroupCommand.Commit.newBuilder()
+                .setGroup(group)
+                .setMemberId(sender.getMemberId())
+                .setEpoch(generation)
+                .addAllOffsets(List.copyOf(valid.values()))
+                .setAllowRewind(true)
+                .build();
         long timeout = timeouts.timeoutMillis(context);
+        var direct = GroupCommand.KafkaCommit.newBuilder().setCommit(commit).setInstanceId(sender.getInstanceId());
         CompletionStage<GroupReply> sent = transaction.isPresent()
-                ? transactions.commit(transaction.get(), commit, Optional.of(sender.instanceId()), timeout, context)
+                ? transactions.commit(transaction.get(), commit, Optional.of(sender.getInstanceId()), timeout, context)
                 : groups.as(access.owner(context))
-                        .ask(
-                                group,
-                                new GroupCommand.KafkaCommit(commit, sender.instanceId()),
-                                GroupReply.class,
-                                timeout);
+                        .ask(GroupCommand.newBuilder().setKafkaCommit(direct).build(), timeout);
         return sent.thenApply(reply -> {
-            if (reply instanceof GroupReply.Classic classic) {
-                return new CommitErrors(((ClassicReply.Status) classic.reply()).error(), errors);
+            if (reply.hasClassic()) {
+                return new CommitErrors(reply.getClassic().getStatus(), errors);
             }
-            var outcomes = ((GroupReply.OffsetsCommitted) reply).outcomes().iterator();
-            valid.keySet()
-                    .forEach(partition -> outcomes.next().error().ifPresent(error -> errors.put(partition, error)));
+            var outcomes = reply.getOffsetsCommitted().getOutcomesList().iterator();
+            for (PartitionRef partition : valid.keySet()) {
+                GroupReply.CommitOutcome outcome = outcomes.next();
+                if (outcome.hasError()) {
+                    errors.put(partition, CommonMessages.decode(outcome.getError()));
+                }
+            }
             return new CommitErrors(ClassicError.NONE, errors);
         });
     }
@@ -203,25 +209,29 @@ public final class GroupOffsetsApi {
         checkOptional("member_id", memberId);
         long metadataIndex = topics.metadata().appliedIndex();
         Resolved resolved = resolve(partitions.orElse(List.of()), Operation.DESCRIBE, context);
-        return groups.ask(
-                        group,
-                        new GroupCommand.FetchOffsets(group, memberId, memberEpoch, requireStable),
-                        GroupReply.Offsets.class,
-                        timeouts.timeoutMillis(context))
+        var fetch = GroupCommand.FetchOffsets.newBuilder()
+                .setGroup(group)
+                .setMemberId(memberId)
+                .setEpoch(memberEpoch)
+                .setRequireStable(requireStable);
+        return groups.ask(GroupCommand.newBuilder().setFetchOffsets(fetch).build(), timeouts.timeoutMillis(context))
+                .thenApply(GroupReply::getOffsets)
                 .thenApply(offsets -> requireKnownTopics(offsets, metadataIndex))
                 .thenApply(offsets -> {
                     SortedMap<PartitionKey, OffsetOrError> stored = new TreeMap<>();
-                    offsets.offsets()
+                    offsets.getOffsetsList()
                             .forEach(entry -> stored.put(
-                                    entry.partition(), new OffsetOrError(entry.committed(), Optional.empty())));
+                                    GroupMessages.partitionOf(entry),
+                                    new OffsetOrError(OffsetAndMetadata.of(entry), Optional.empty())));
                     if (requireStable) {
                         OffsetOrError unstable =
                                 new OffsetOrError(NO_OFFSET, Optional.of(new ApiError.UnstableOffsets(group)));
-                        offsets.unstable().forEach(partition -> stored.put(partition, unstable));
+                        GroupMessages.keys(offsets.getUnstableList())
+                                .forEach(partition -> stored.put(partition, unstable));
                     }
                     return partitions.isPresent()
                             ? select(stored, partitions.get(), resolved)
-                            : visible(stored, offsets.topicNames(), context);
+                            : visible(stored, offsets.getTopicNamesMap(), context);
                 });
     }
 
@@ -231,7 +241,8 @@ public final class GroupOffsetsApi {
      */
     static GroupReply.Offsets requireKnownTopics(GroupReply.Offsets offsets, long metadataIndex) {
         if (Stream.concat(
-                        offsets.offsets().stream().map(GroupReply.OffsetEntry::partition), offsets.unstable().stream())
+                        offsets.getOffsetsList().stream().map(GroupMessages::partitionOf),
+                        GroupMessages.keys(offsets.getUnstableList()).stream())
                 .anyMatch(partition -> partition.topicId() > metadataIndex)) {
             throw new ApiError.CoordinatorUnavailable("this broker does not know all topics of the group yet")
                     .asException();
@@ -274,13 +285,13 @@ public final class GroupOffsetsApi {
             List<PartitionKey> keys = resolved.targets().values().stream()
                     .map(PartitionTarget::key)
                     .toList();
+            var delete =
+                    GroupCommand.DeleteOffsets.newBuilder().setGroup(group).addAllPartitions(GroupMessages.refs(keys));
             return groups.ask(
-                            group,
-                            new GroupCommand.DeleteOffsets(group, keys),
-                            GroupReply.OffsetsDeleted.class,
-                            timeouts.timeoutMillis(context))
+                            GroupCommand.newBuilder().setDeleteOffsets(delete).build(), timeouts.timeoutMillis(context))
+                    .thenApply(GroupReply::getOffsetsDeleted)
                     .thenApply(deleted -> {
-                        Set<PartitionKey> subscribed = new HashSet<>(deleted.subscribed());
+                        Set<PartitionKey> subscribed = GroupMessages.keys(deleted.getSubscribedList());
                         resolved.targets().forEach((partition, target) -> {
                             if (subscribed.contains(target.key())) {
                                 resolved.errors().put(partition, new ApiError.GroupNotEmpty(group, 1));

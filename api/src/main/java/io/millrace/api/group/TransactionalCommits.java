@@ -5,9 +5,9 @@ import static io.millrace.api.group.GroupRequestValidator.checkName;
 
 import io.millrace.api.request.AccessControl;
 import io.millrace.api.request.RequestContext;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
@@ -58,19 +58,20 @@ public final class TransactionalCommits {
             long timeoutMillis,
             RequestContext context) {
         Owner caller = access.owner(context);
-        boolean forAnyMember = access.allows(context, Operation.ALTER, Resource.group(commit.group()));
+        var request = GroupCommand.TransactionalCommit.newBuilder()
+                .setCommit(commit)
+                .setProducerId(claim.producerId())
+                .setForAnyMember(access.allows(context, Operation.ALTER, Resource.group(commit.getGroup())));
+        kafkaInstanceId.ifPresent(request::setKafkaInstanceId);
         long deadline = transactions.nowMillis() + timeoutMillis;
         String id = claim.transactionalId();
         ProducerIdentity producer = new ProducerIdentity(claim.producerId(), (short) claim.epoch());
-        Participants group = Participants.ofGroup(commit.group());
+        Participants group = Participants.ofGroup(commit.getGroup());
         CompletionStage<Long> numbered = claim.addGroup()
                 ? transactions.as(caller).add(id, producer, group, deadline)
                 : transactions.verify(id, producer, group, deadline);
         return numbered.thenCompose(number -> groups.as(caller)
-                .commitInTransaction(
-                        new GroupCommand.TransactionalCommit(
-                                commit, kafkaInstanceId, claim.producerId(), number, forAnyMember),
-                        deadline)
+                .commitInTransaction(request.setTransactionNumber(number).build(), deadline)
                 .exceptionallyCompose(thrown -> {
                     if (ApiException.unwrap(thrown) instanceof ApiException known
                             && known.error() instanceof ApiError.InvalidTransactionState ended) {

@@ -1,5 +1,6 @@
 package io.millrace.api.inspection;
 
+import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.api.group.GroupApi;
 import io.millrace.api.health.HealthReport;
 import io.millrace.api.health.HealthService;
@@ -33,8 +34,9 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.Member;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.config.BrokerSettings;
@@ -57,6 +59,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.SortedMap;
@@ -206,10 +209,10 @@ public final class InspectionApi {
                 .thenApply(coordinators -> new GroupList(coordinators.stream()
                         .flatMap(coordinator -> coordinator.groups().stream()
                                 .map(group -> new GroupSummary(
-                                        group.group(),
-                                        group.state(),
-                                        group.protocol(),
-                                        group.members(),
+                                        group.getGroup(),
+                                        ClassicGroupApi.AssignmentState.of(group.getState()),
+                                        group.getProtocol(),
+                                        group.getMembers(),
                                         coordinator.partition())))
                         .sorted(Comparator.comparing(GroupSummary::group))
                         .toList()));
@@ -224,13 +227,13 @@ public final class InspectionApi {
     private static GroupPage toResponse(GroupCoordinatorClient.Description description, int coordinatorPartition) {
         GroupReply.Described group = description.group();
         List<GroupMember> members = new ArrayList<>();
-        group.members()
+        Member.byId(group.getMembersList())
                 .forEach((id, member) -> members.add(new GroupMember(
                         id,
                         member.epoch(),
                         member.settings(),
-                        toResponse(member.ownedSince().keySet(), group.topicNames()),
-                        toResponse(member.revokingSince().keySet(), group.topicNames()),
+                        toResponse(member.ownedSince().keySet(), group.getTopicNamesMap()),
+                        toResponse(member.revokingSince().keySet(), group.getTopicNamesMap()),
                         member.temporarilyLeft())));
         List<GroupPartition> partitions = description.partitions().stream()
                 .map(partition -> new GroupPartition(
@@ -244,17 +247,17 @@ public final class InspectionApi {
                         partition.lag()))
                 .toList();
         return new GroupPage(
-                group.group(),
-                group.state(),
-                group.protocol(),
-                group.epoch(),
-                group.assignor(),
+                group.getGroup(),
+                ClassicGroupApi.AssignmentState.of(group.getState()),
+                group.getProtocol(),
+                group.getEpoch(),
+                group.getAssignor(),
                 coordinatorPartition,
                 members,
                 partitions);
     }
 
-    private static List<String> toResponse(Collection<PartitionKey> partitions, SortedMap<Long, String> names) {
+    private static List<String> toResponse(Collection<PartitionKey> partitions, Map<Long, String> names) {
         return partitions.stream()
                 .map(partition -> names.getOrDefault(partition.topicId(), "") + "-" + partition.partition())
                 .toList();

@@ -1,11 +1,11 @@
 package io.millrace.api.inspection;
 
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
+import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.api.metrics.StatusExchange;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.MetadataQuorum;
-import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.node.config.ConfiguredValue;
 import io.millrace.node.routing.ActiveReassignment;
@@ -129,11 +129,15 @@ public final class Views {
      * @param coordinatorPartition the group's partition of {@code __groups}
      */
     public record GroupSummary(
-            String group, GroupReply.State state, String protocol, int members, int coordinatorPartition) {}
+            String group,
+            ClassicGroupApi.AssignmentState state,
+            String protocol,
+            int members,
+            int coordinatorPartition) {}
 
     public record GroupPage(
             String group,
-            GroupReply.State state,
+            ClassicGroupApi.AssignmentState state,
             String protocol,
             long epoch,
             String assignor,

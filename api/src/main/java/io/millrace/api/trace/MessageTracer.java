@@ -1,8 +1,8 @@
 package io.millrace.api.trace;
 
 import io.millrace.api.inspection.InspectionApi;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.GroupReply;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -181,17 +181,17 @@ final class MessageTracer {
     private CompletionStage<List<ConsumerGroupTrace>> consumerGroups(long offset) {
         return groups.positions(target.key(), context.stepDeadlineMillis())
                 .thenApplyAsync(
-                        replies -> context.visibleGroups("consumer", replies, GroupReply.Position::group).stream()
+                        replies -> context.visibleGroups("consumer", replies, GroupReply.Position::getGroup).stream()
                                 .map(position -> toTrace(position, offset))
                                 .toList(),
                         context.backend().executor());
     }
 
     private static ConsumerGroupTrace toTrace(GroupReply.Position position, long offset) {
-        long committed = position.committedOffset();
+        long committed = position.hasCommittedOffset() ? position.getCommittedOffset() : -1;
         String detail = committed < 0 ? "no offset in this partition." : "offset " + committed + ".";
         return ConsumerGroupTrace.newBuilder()
-                .setGroup(position.group())
+                .setGroup(position.getGroup())
                 .setPassed(committed > offset)
                 .setCommittedOffset(committed)
                 .setSummary((committed > offset ? "Passed" : "Not passed") + ". The group has committed " + detail)

@@ -1,6 +1,6 @@
 /**
- * The messages of Kafka's classic group protocol as plain data. The Kafka listener, the API and the coordinator share
- * them. Brokers exchange them as JSON, so a record or component must never be renamed.
+ * The messages of Kafka's classic group protocol, generated from {@code classic_groups.proto}. The Kafka listener, the
+ * API and the coordinator share them.
  */
 @NullMarked
 package io.millrace.coordinator.classic;

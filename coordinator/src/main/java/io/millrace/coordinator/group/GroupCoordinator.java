@@ -1,11 +1,10 @@
 package io.millrace.coordinator.group;
 
-import io.millrace.coordinator.classic.ClassicCommand;
-import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.group.state.CoordinatorRecord;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
 import io.millrace.coordinator.runtime.CoordinatorJson;
@@ -23,7 +22,7 @@ import io.millrace.protocol.TopicName;
 public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry assignors, Authorizer authorizer)
         implements CoordinatorType<GroupCommand, CoordinatorRecord, GroupReply> {
     static final CoordinatorJson<GroupCommand, GroupReply> MESSAGES =
-            new CoordinatorJson<>(GroupCommand.class, GroupReply.class, ClassicCommand.class, ClassicReply.class);
+            new CoordinatorJson<>(GroupCommand.class, GroupReply.class);
     private static final GroupRecordCodec RECORDS = new GroupRecordCodec();
 
     @Override
@@ -43,7 +42,7 @@ public record GroupCoordinator(GroupStateMachine.Limits limits, AssignorRegistry
 
     @Override
     public GroupReply rejected(ApiError error) {
-        return new GroupReply.Rejected(error);
+        return GroupMessages.rejected(error);
     }
 
     @Override

@@ -2,12 +2,16 @@ package io.millrace.coordinator.group;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredMarker;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
+import io.millrace.coordinator.group.state.Member;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorClient;
 import io.millrace.coordinator.runtime.CoordinatorClient.CommandKind;
 import io.millrace.node.capacity.Owner;
@@ -40,6 +44,13 @@ import java.util.function.Supplier;
 
 /** A client that routes requests to the group coordinators on any broker. Thread-safe. */
 public final class GroupCoordinatorClient {
+    private static final GroupCommand LIST_GROUPS = GroupCommand.newBuilder()
+            .setListGroups(StoredMarker.getDefaultInstance())
+            .build();
+    private static final GroupCommand LIST_PENDING = GroupCommand.newBuilder()
+            .setListPending(StoredMarker.getDefaultInstance())
+            .build();
+
     private final CoordinatorClient<GroupCommand, GroupReply> coordinators;
     private final PartitionGateway gateway;
     private final GroupStateMachine.Limits limits;
@@ -71,13 +82,15 @@ public final class GroupCoordinatorClient {
         return new GroupCoordinatorClient(this, caller);
     }
 
+    /** A transaction that has pending offsets in a group. */
+    public record PendingTransaction(String group, long producerId, long transactionNumber) {}
+
     /** The groups of one coordinator. */
     public record CoordinatorGroups(int partition, List<GroupReply.Summary> groups) {}
 
     /** Sends a command to the group's coordinator. Returns the response, or fails with an {@link ApiException}. */
-    public <T extends GroupReply> CompletionStage<T> ask(
-            String group, GroupCommand command, Class<T> responseType, long timeoutMillis) {
-        return ask(group, command, responseType, 0, timeoutMillis);
+    public CompletionStage<GroupReply> ask(GroupCommand command, long timeoutMillis) {
+        return ask(command, 0, timeoutMillis);
     }
 
     /**
@@ -85,8 +98,8 @@ public final class GroupCoordinatorClient {
      *
      * @param maxWaitMillis the maximum delay
      */
-    public <T extends GroupReply> CompletionStage<T> ask(
-            String group, GroupCommand command, Class<T> responseType, long maxWaitMillis, long timeoutMillis) {
+    public CompletionStage<GroupReply> ask(GroupCommand command, long maxWaitMillis, long timeoutMillis) {
+        String group = GroupMessages.groupOf(command);
         long deadline = gateway.nowMillis() + timeoutMillis;
         return topic(command, timeoutMillis)
                 .thenCompose(existing -> existing.isPresent()
@@ -97,18 +110,20 @@ public final class GroupCoordinatorClient {
                                 maxWaitMillis,
                                 deadline)
                         : CompletableFuture.completedFuture(replyWithoutGroups(command)))
-                .thenApply(reply -> unwrapReply(reply, responseType));
+                .thenApply(GroupCoordinatorClient::accepted);
     }
 
     /**
-     * Adds offsets to an open transaction. Returns {@link GroupReply.OffsetsCommitted}, or {@link GroupReply.Classic}
+     * Adds offsets to an open transaction. Returns {@code offsets_committed}, or {@code classic}
      * if a classic group rejects the sender.
      *
      * @param deadlineMillis a time on the gateway's clock
      */
     public CompletionStage<GroupReply> commitInTransaction(
             GroupCommand.TransactionalCommit commit, long deadlineMillis) {
-        return ask(commit.group(), commit, GroupReply.class, Math.max(1, deadlineMillis - gateway.nowMillis()));
+        GroupCommand command =
+                GroupCommand.newBuilder().setTransactionalCommit(commit).build();
+        return ask(command, Math.max(1, deadlineMillis - gateway.nowMillis()));
     }
 
     /**
@@ -118,17 +133,24 @@ public final class GroupCoordinatorClient {
      */
     public CompletionStage<Void> endTransaction(
             String group, long producerId, long transactionNumber, boolean commit, long deadlineMillis) {
-        GroupCommand end = new GroupCommand.EndTransaction(group, producerId, transactionNumber, commit);
-        return ask(group, end, GroupReply.Done.class, Math.max(1, deadlineMillis - gateway.nowMillis()))
-                .thenAccept(done -> {});
+        GroupCommand end = GroupCommand.newBuilder()
+                .setEndTransaction(GroupCommand.EndTransaction.newBuilder()
+                        .setGroup(group)
+                        .setProducerId(producerId)
+                        .setTransactionNumber(transactionNumber)
+                        .setCommit(commit))
+                .build();
+        return ask(end, Math.max(1, deadlineMillis - gateway.nowMillis())).thenAccept(done -> {});
     }
 
     /** Returns the groups of each coordinator that consume a partition, or empty for one that is unavailable. */
     public CompletionStage<List<Optional<List<GroupReply.Position>>>> positions(
             PartitionKey partition, long deadlineMillis) {
         return coordinators.queryAll(
-                new GroupCommand.ListPositions(partition),
-                reply -> unwrapReply(reply, GroupReply.PositionsListed.class).positions(),
+                GroupCommand.newBuilder()
+                        .setListPositions(CommonMessages.encode(partition))
+                        .build(),
+                reply -> accepted(reply).getPositionsListed().getPositionsList(),
                 deadlineMillis);
     }
 
@@ -151,14 +173,14 @@ public final class GroupCoordinatorClient {
         Map<Integer, CompletionStage<GroupReply>> requests = new TreeMap<>();
         for (int i = 0; i < topic.partitionCount(); i++) {
             if (selected.test(new PartitionKey(topic.id(), i))) {
-                requests.put(i, send(topic, i, new GroupCommand.ListGroups(), 0, deadline));
+                requests.put(i, send(topic, i, LIST_GROUPS, 0, deadline));
             }
         }
         for (Map.Entry<Integer, CompletionStage<GroupReply>> each : requests.entrySet()) {
             int partition = each.getKey();
             all = all.thenCombine(each.getValue(), (list, reply) -> {
                 list.add(new CoordinatorGroups(
-                        partition, unwrapReply(reply, GroupReply.Listed.class).groups()));
+                        partition, accepted(reply).getListed().getGroupsList()));
                 return list;
             });
         }
@@ -170,15 +192,17 @@ public final class GroupCoordinatorClient {
      *
      * @param selected selects the partitions of {@code __groups} to query
      */
-    public CompletionStage<List<GroupReply.PendingTransaction>> pendingTransactions(
+    public CompletionStage<List<PendingTransaction>> pendingTransactions(
             Predicate<PartitionKey> selected, long deadlineMillis) {
-        CompletionStage<List<GroupReply.PendingTransaction>> all = CompletableFuture.completedFuture(new ArrayList<>());
+        CompletionStage<List<PendingTransaction>> all = CompletableFuture.completedFuture(new ArrayList<>());
         TopicMetadata topic = coordinators.topic().orElse(null);
         for (int i = 0; topic != null && i < topic.partitionCount(); i++) {
             if (selected.test(new PartitionKey(topic.id(), i))) {
-                var listed = send(topic, i, new GroupCommand.ListPending(), 0, deadlineMillis)
-                        .thenApply(reply -> unwrapReply(reply, GroupReply.PendingListed.class)
-                                .transactions())
+                var listed = send(topic, i, LIST_PENDING, 0, deadlineMillis)
+                        .thenApply(reply -> accepted(reply).getPendingListed().getTransactionsList().stream()
+                                .map(it -> new PendingTransaction(
+                                        it.getGroup(), it.getProducerId(), it.getTransactionNumber()))
+                                .toList())
                         .exceptionally(thrown -> List.of());
                 all = all.thenCombine(listed, (list, more) -> {
                     list.addAll(more);
@@ -204,11 +228,14 @@ public final class GroupCoordinatorClient {
                 .orElse(-1);
     }
 
-    private static <T extends GroupReply> T unwrapReply(GroupReply reply, Class<T> responseType) {
-        if (reply instanceof GroupReply.Rejected refused) {
-            throw refused.error().asException();
+    private static GroupReply accepted(GroupReply reply) {
+        if (reply.hasRejected()) {
+            throw CommonMessages.decode(reply.getRejected()).asException();
+        } else if (reply.getTypeCase() == GroupReply.TypeCase.TYPE_NOT_SET) {
+            // The getters would return empty messages, and a consumer would take those for "no offsets".
+            throw new IllegalArgumentException("cannot decode a GroupReply");
         }
-        return responseType.cast(reply);
+        return reply;
     }
 
     private CompletionStage<GroupReply> send(
@@ -217,23 +244,20 @@ public final class GroupCoordinatorClient {
     }
 
     private static CommandKind kindOf(GroupCommand command) {
-        if (command instanceof GroupCommand.FetchOffsets
-                || (command instanceof GroupCommand.Configure query && query.validateOnly())
-                || command instanceof GroupCommand.ListGroups
-                || command instanceof GroupCommand.ListPending
-                || command instanceof GroupCommand.DescribeClassic
-                || command instanceof GroupCommand.Describe) {
-            return CommandKind.READ;
-        }
-        return command instanceof GroupCommand.Delete
-                        || command instanceof GroupCommand.Configure
-                        || command instanceof GroupCommand.Classic
-                        || command instanceof GroupCommand.KafkaCommit
-                        || (command instanceof GroupCommand.Commit commit && commit.allowRewind())
-                        || (command instanceof GroupCommand.TransactionalCommit pending
-                                && pending.commit().allowRewind())
-                ? CommandKind.WRITE
-                : CommandKind.IDEMPOTENT_WRITE;
+        return switch (command.getTypeCase()) {
+            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS ->
+                CommandKind.READ;
+            case HEARTBEAT, CONSUMER_HEARTBEAT, LEAVE, END_TRANSACTION, DELETE_OFFSETS -> CommandKind.IDEMPOTENT_WRITE;
+            case CLASSIC, KAFKA_COMMIT, DELETE, TYPE_NOT_SET -> CommandKind.WRITE;
+            case CONFIGURE -> command.getConfigure().getValidateOnly() ? CommandKind.READ : CommandKind.WRITE;
+            case COMMIT -> kindOf(command.getCommit());
+            case TRANSACTIONAL_COMMIT -> kindOf(command.getTransactionalCommit().getCommit());
+        };
+    }
+
+    /** The retry of a commit that may rewind could undo a later commit. */
+    private static CommandKind kindOf(GroupCommand.Commit commit) {
+        return commit.getAllowRewind() ? CommandKind.WRITE : CommandKind.IDEMPOTENT_WRITE;
     }
 
     /** Returns the reply of a coordinator without groups, which is correct while the groups topic does not exist. */
@@ -244,16 +268,17 @@ public final class GroupCoordinatorClient {
     }
 
     private CompletionStage<Optional<TopicMetadata>> topic(GroupCommand command, long timeoutMillis) {
-        boolean createsGroup = command instanceof GroupCommand.Commit
-                || (command instanceof GroupCommand.Heartbeat heartbeat && heartbeat.epoch() == 0)
-                || (command instanceof GroupCommand.ConsumerHeartbeat consumer && consumer.epoch() == 0)
-                || command instanceof GroupCommand.Classic
-                || command instanceof GroupCommand.KafkaCommit
-                || command instanceof GroupCommand.TransactionalCommit
-                || command instanceof GroupCommand.EndTransaction
-                || (command instanceof GroupCommand.Configure change && !change.validateOnly())
-                // This broker may not have heard of the topic yet.
-                || (command instanceof GroupCommand.FetchOffsets fetch && fetch.requireStable());
+        boolean createsGroup =
+                switch (command.getTypeCase()) {
+                    case CLASSIC, COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, END_TRANSACTION -> true;
+                    case HEARTBEAT -> command.getHeartbeat().getEpoch() == 0;
+                    case CONSUMER_HEARTBEAT -> command.getConsumerHeartbeat().getEpoch() == 0;
+                    case CONFIGURE -> !command.getConfigure().getValidateOnly();
+                    // This broker may not have heard of the topic yet.
+                    case FETCH_OFFSETS -> command.getFetchOffsets().getRequireStable();
+                    case LEAVE, DELETE_OFFSETS, DELETE, DESCRIBE, DESCRIBE_CLASSIC -> false;
+                    case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
+                };
         return createsGroup
                 ? coordinators.ensureTopic(timeoutMillis).thenApply(Optional::of)
                 : CompletableFuture.completedFuture(coordinators.topic());
@@ -303,7 +328,8 @@ public final class GroupCoordinatorClient {
             long timeoutMillis,
             long lookupTimeoutMillis,
             Map<PartitionKey, CompletionStage<Optional<OffsetRange>>> ranges) {
-        return ask(group, new GroupCommand.Describe(group), GroupReply.Described.class, timeoutMillis)
+        return ask(GroupCommand.newBuilder().setDescribe(group).build(), timeoutMillis)
+                .thenApply(GroupReply::getDescribed)
                 .thenCompose(described -> withRanges(
                         described,
                         partition -> ranges.computeIfAbsent(
@@ -320,9 +346,10 @@ public final class GroupCoordinatorClient {
     private static CompletionStage<Description> withRanges(
             GroupReply.Described group, Function<PartitionTarget, CompletionStage<Optional<OffsetRange>>> ranges) {
         Map<PartitionKey, OffsetAndMetadata> committed = new TreeMap<>();
-        group.offsets().forEach(offset -> committed.put(offset.partition(), offset.committed()));
+        group.getOffsetsList()
+                .forEach(offset -> committed.put(GroupMessages.partitionOf(offset), OffsetAndMetadata.of(offset)));
         Map<PartitionKey, String> owners = new TreeMap<>();
-        group.members().forEach((id, member) -> {
+        Member.byId(group.getMembersList()).forEach((id, member) -> {
             member.revoking().forEach(held -> owners.put(held.partition(), id));
             member.owned().forEach(held -> owners.put(held.partition(), id));
         });
@@ -330,7 +357,7 @@ public final class GroupCoordinatorClient {
         all.addAll(owners.keySet());
         CompletionStage<List<ConsumedPartition>> partitions = CompletableFuture.completedFuture(new ArrayList<>());
         for (PartitionKey key : all) {
-            String topic = group.topicNames().getOrDefault(key.topicId(), "");
+            String topic = group.getTopicNamesMap().getOrDefault(key.topicId(), "");
             PartitionTarget target = new PartitionTarget(topic, key.topicId(), key.partition());
             partitions = partitions.thenCombine(ranges.apply(target), (list, known) -> {
                 list.add(new ConsumedPartition(
@@ -387,7 +414,8 @@ public final class GroupCoordinatorClient {
             boolean dryRun,
             long timeoutMillis) {
         long deadline = gateway.nowMillis() + timeoutMillis;
-        return ask(group, new GroupCommand.Describe(group), GroupReply.Described.class, timeoutMillis)
+        return ask(GroupCommand.newBuilder().setDescribe(group).build(), timeoutMillis)
+                .thenApply(GroupReply::getDescribed)
                 .handle((described, thrown) -> {
                     if (thrown == null) {
                         return Optional.of(described);
@@ -398,18 +426,15 @@ public final class GroupCoordinatorClient {
                     throw new CompletionException(ApiException.unwrap(thrown));
                 })
                 .thenCompose(described -> {
-                    described.filter(known -> !known.members().isEmpty()).ifPresent(known -> {
-                        throw new ApiError.GroupNotEmpty(group, known.members().size()).asException();
+                    described.filter(known -> known.getMembersCount() > 0).ifPresent(known -> {
+                        throw new ApiError.GroupNotEmpty(group, known.getMembersCount()).asException();
                     });
                     return planReset(described, chosen, to, deadline - gateway.nowMillis());
                 })
                 .thenCompose(plan -> dryRun || plan.isEmpty()
                         ? CompletableFuture.completedFuture(plan)
-                        : ask(
-                                        group,
-                                        commitOf(group, plan),
-                                        GroupReply.OffsetsCommitted.class,
-                                        deadline - gateway.nowMillis())
+                        : ask(commitOf(group, plan), deadline - gateway.nowMillis())
+                                .thenApply(GroupReply::getOffsetsCommitted)
                                 .thenApply(done -> requireAllCommitted(done, plan)));
     }
 
@@ -420,11 +445,11 @@ public final class GroupCoordinatorClient {
             long timeoutMillis) {
         Map<PartitionKey, Long> before = new TreeMap<>();
         List<PartitionTarget> committedPartitions = new ArrayList<>();
-        group.ifPresent(known -> known.offsets().forEach(offset -> {
-            PartitionKey key = offset.partition();
-            before.put(key, offset.committed().offset());
+        group.ifPresent(known -> known.getOffsetsList().forEach(offset -> {
+            PartitionKey key = GroupMessages.partitionOf(offset);
+            before.put(key, offset.getOffset());
             committedPartitions.add(new PartitionTarget(
-                    known.topicNames().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
+                    known.getTopicNamesMap().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
         }));
         return planReset(chosen.apply(committedPartitions), before, to, timeoutMillis);
     }
@@ -445,27 +470,19 @@ public final class GroupCoordinatorClient {
         return plan;
     }
 
-    private static GroupCommand.Commit commitOf(String group, List<Reset> plan) {
-        return new GroupCommand.Commit(
-                group,
-                "",
-                0,
-                plan.stream()
-                        .map(reset -> new GroupCommand.PartitionOffset(
-                                reset.partition().key(),
-                                reset.partition().topic(),
-                                new OffsetAndMetadata(reset.after(), "")))
-                        .toList(),
-                true);
+    private static GroupCommand commitOf(String group, List<Reset> plan) {
+        var commit = GroupCommand.Commit.newBuilder().setGroup(group).setAllowRewind(true);
+        plan.forEach(reset -> commit.addOffsets(GroupMessages.partitionOffset(
+                reset.partition().key(), reset.partition().topic(), new OffsetAndMetadata(reset.after(), ""))));
+        return GroupCommand.newBuilder().setCommit(commit).build();
     }
 
     private static List<Reset> requireAllCommitted(GroupReply.OffsetsCommitted done, List<Reset> plan) {
-        done.outcomes().stream()
-                .flatMap(outcome -> outcome.error().stream())
-                .findFirst()
-                .ifPresent(refusal -> {
-                    throw refusal.asException();
-                });
+        for (GroupReply.CommitOutcome outcome : done.getOutcomesList()) {
+            if (outcome.hasError()) {
+                throw CommonMessages.decode(outcome.getError()).asException();
+            }
+        }
         return plan;
     }
 }

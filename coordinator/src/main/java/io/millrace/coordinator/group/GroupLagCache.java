@@ -80,7 +80,7 @@ public final class GroupLagCache {
         public CompletionStage<List<String>> groups() {
             return all.list(isLedHere, TIMEOUT_MILLIS).thenApply(coordinators -> coordinators.stream()
                     .flatMap(one -> one.groups().stream())
-                    .map(summary -> summary.group())
+                    .map(summary -> summary.getGroup())
                     .toList());
         }
 

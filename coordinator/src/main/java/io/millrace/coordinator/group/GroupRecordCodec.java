@@ -1,29 +1,22 @@
 package io.millrace.coordinator.group;
 
-import io.millrace.coordinator.format.StoredGrant;
+import io.millrace.coordinator.classic.ClassicGroupMetadata;
+import io.millrace.coordinator.format.PartitionRef;
 import io.millrace.coordinator.format.StoredGroup;
 import io.millrace.coordinator.format.StoredGroupRecord;
-import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.format.StoredLastMarker;
 import io.millrace.coordinator.format.StoredMarker;
-import io.millrace.coordinator.format.StoredMember;
 import io.millrace.coordinator.format.StoredOffset;
-import io.millrace.coordinator.format.StoredPartition;
 import io.millrace.coordinator.format.StoredPendingOffset;
-import io.millrace.coordinator.format.StoredSubscriber;
-import io.millrace.coordinator.group.state.ConsumerTimeouts;
 import io.millrace.coordinator.group.state.CoordinatorRecord;
 import io.millrace.coordinator.group.state.Member;
-import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.runtime.RecordCodec;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import java.io.IOException;
-import java.util.List;
 import java.util.Optional;
-import java.util.TreeSet;
 
 /** The conversion between group records and the messages of {@code group_records.proto}. */
 final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
@@ -45,13 +38,13 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
         } else if (record instanceof CoordinatorRecord.GroupTombstone) {
             stored.setGroupTombstone(StoredMarker.getDefaultInstance());
         } else if (record instanceof CoordinatorRecord.MemberRecord member) {
-            stored.setMember(encodeMember(member.memberId(), member.member()));
+            stored.setMember(member.member().toStored(member.memberId()));
         } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
             stored.setMemberTombstone(removed.memberId());
         } else if (record instanceof CoordinatorRecord.OffsetRecord offset) {
             stored.setOffset(encodeOffset(offset.partition(), offset.committed()));
         } else if (record instanceof CoordinatorRecord.ClassicRecord classic) {
-            stored.setClassic(ClassicGroupCodec.encode(classic.metadata()));
+            stored.setClassic(classic.metadata());
         } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
             stored.setOffsetTombstone(encodePartition(removed.partition()));
         } else if (record instanceof CoordinatorRecord.GroupDamaged) {
@@ -79,8 +72,8 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                     .setExempt(it.owner().exempt());
         } else if (record instanceof CoordinatorRecord.TimeoutsRecord it) {
             stored.getTimeoutsBuilder()
-                    .setSessionMillis(it.overrides().sessionMillis())
-                    .setHeartbeatMillis(it.overrides().heartbeatMillis());
+                    .setSessionMillis(it.overrides().getSessionMillis())
+                    .setHeartbeatMillis(it.overrides().getHeartbeatMillis());
         } else if (record instanceof CoordinatorRecord.Barrier) {
             stored.setBarrier(StoredMarker.getDefaultInstance());
         } else {
@@ -101,14 +94,13 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
             case GROUP_TOMBSTONE -> Optional.of(new CoordinatorRecord.GroupTombstone(group));
             case MEMBER ->
                 Optional.of(new CoordinatorRecord.MemberRecord(
-                        group, stored.getMember().getMemberId(), decodeMember(stored.getMember())));
+                        group, stored.getMember().getMemberId(), Member.of(stored.getMember())));
             case MEMBER_TOMBSTONE ->
                 Optional.of(new CoordinatorRecord.MemberTombstone(group, stored.getMemberTombstone()));
             case OFFSET -> Optional.of(decodeOffset(group, stored.getOffset()));
             case OFFSET_TOMBSTONE ->
                 Optional.of(new CoordinatorRecord.OffsetTombstone(group, decodePartition(stored.getOffsetTombstone())));
-            case CLASSIC ->
-                Optional.of(new CoordinatorRecord.ClassicRecord(group, ClassicGroupCodec.decode(stored.getClassic())));
+            case CLASSIC -> Optional.of(new CoordinatorRecord.ClassicRecord(group, validated(stored.getClassic())));
             case DAMAGED -> Optional.of(damaged(key));
             case PENDING_OFFSET -> Optional.of(decodePending(group, stored.getPendingOffset()));
             case PENDING_OFFSET_TOMBSTONE -> {
@@ -130,8 +122,7 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
             }
             case TIMEOUTS -> {
                 var it = stored.getTimeouts();
-                yield Optional.of(new CoordinatorRecord.TimeoutsRecord(
-                        group, new ConsumerTimeouts(it.getSessionMillis(), it.getHeartbeatMillis())));
+                yield Optional.of(new CoordinatorRecord.TimeoutsRecord(group, it));
             }
             case BARRIER -> Optional.of(new CoordinatorRecord.Barrier(group));
             case TYPE_NOT_SET -> {
@@ -178,81 +169,22 @@ final class GroupRecordCodec implements RecordCodec<CoordinatorRecord> {
                         stored.hasLeaderEpoch() ? stored.getLeaderEpoch() : OffsetAndMetadata.NO_LEADER_EPOCH));
     }
 
-    private static StoredMember encodeMember(String id, Member member) {
-        MemberSettings settings = member.settings();
-        StoredMember.Builder stored = StoredMember.newBuilder()
-                .setMemberId(id)
-                .setEpoch(member.epoch())
-                .setTemporarilyLeft(member.temporarilyLeft())
-                .addAllTopics(settings.topics())
-                .setPattern(settings.pattern())
-                .setInstanceId(settings.instanceId())
-                .setRack(settings.rack())
-                .setAssignor(settings.assignor())
-                .setSessionTimeoutMillis(settings.sessionTimeoutMillis())
-                .setRebalanceTimeoutMillis(settings.rebalanceTimeoutMillis());
-        member.target().forEach(partition -> stored.addTarget(encodePartition(partition)));
-        member.owned().forEach(held -> stored.addOwned(encodeGrant(held)));
-        member.revoking().forEach(held -> stored.addRevoking(encodeGrant(held)));
-        settings.subscriber()
-                .ifPresent(subscriber -> stored.setSubscriber(
-                        StoredSubscriber.newBuilder().setUser(subscriber.user()).setHost(subscriber.host())));
-        member.kafkaConsumer()
-                .ifPresent(consumer -> stored.setKafkaConsumer(StoredKafkaConsumer.newBuilder()
-                        .setClientId(consumer.clientId())
-                        .setClientHost(consumer.clientHost())
-                        .setPreviousEpoch(consumer.previousEpoch())));
-        return stored.build();
-    }
-
-    private static Member decodeMember(StoredMember stored) {
-        MemberSettings settings = new MemberSettings(
-                new TreeSet<>(stored.getTopicsList()),
-                stored.getPattern(),
-                stored.getInstanceId(),
-                stored.getRack(),
-                stored.getAssignor(),
-                stored.getSessionTimeoutMillis(),
-                stored.getRebalanceTimeoutMillis(),
-                Optional.of(stored.getSubscriber())
-                        .filter(subscriber -> stored.hasSubscriber())
-                        .map(subscriber -> new MemberSettings.Subscriber(subscriber.getUser(), subscriber.getHost())));
-        TreeSet<PartitionKey> target = new TreeSet<>();
-        stored.getTargetList().forEach(partition -> target.add(decodePartition(partition)));
-        return new Member(
-                settings,
-                stored.getEpoch(),
-                target,
-                decodeGrants(stored.getOwnedList()),
-                decodeGrants(stored.getRevokingList()),
-                stored.getTemporarilyLeft(),
-                Optional.of(stored.getKafkaConsumer())
-                        .filter(consumer -> stored.hasKafkaConsumer())
-                        .map(consumer -> new Member.KafkaConsumer(
-                                consumer.getClientId(), consumer.getClientHost(), consumer.getPreviousEpoch())));
-    }
-
-    private static StoredGrant encodeGrant(Member.HeldPartition held) {
-        return StoredGrant.newBuilder()
-                .setPartition(encodePartition(held.partition()))
-                .setEpoch(held.grantEpoch())
-                .build();
-    }
-
-    private static List<Member.HeldPartition> decodeGrants(List<StoredGrant> grants) {
-        return grants.stream()
-                .map(grant -> new Member.HeldPartition(decodePartition(grant.getPartition()), grant.getEpoch()))
-                .toList();
-    }
-
-    private static StoredPartition encodePartition(PartitionKey partition) {
-        return StoredPartition.newBuilder()
+    private static PartitionRef encodePartition(PartitionKey partition) {
+        return PartitionRef.newBuilder()
                 .setTopicId(partition.topicId())
                 .setPartition(partition.partition())
                 .build();
     }
 
-    private static PartitionKey decodePartition(StoredPartition stored) {
+    private static PartitionKey decodePartition(PartitionRef stored) {
         return new PartitionKey(stored.getTopicId(), stored.getPartition());
+    }
+
+    private static ClassicGroupMetadata validated(ClassicGroupMetadata stored) throws IOException {
+        if (stored.getPhase() == ClassicGroupMetadata.Phase.UNRECOGNIZED
+                || stored.getMembersList().stream().anyMatch(member -> member.getProtocolsCount() == 0)) {
+            throw new IOException("the classic group has an unknown phase, or a member without protocols");
+        }
+        return stored;
     }
 }

@@ -2,7 +2,7 @@ package io.millrace.coordinator.transaction;
 
 import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
-import io.millrace.coordinator.group.state.GroupReply.PendingTransaction;
+import io.millrace.coordinator.group.GroupCoordinatorClient.PendingTransaction;
 import io.millrace.coordinator.transaction.state.Participants;
 import io.millrace.node.routing.PartitionGateway;
 import io.millrace.node.routing.PartitionRequest;

@@ -2,13 +2,17 @@ package io.millrace.coordinator.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
-import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicFixtures;
+import io.millrace.coordinator.classic.ClassicMessages;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredConsumerTimeouts;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.coordinator.group.state.ConsumerTimeouts;
 import io.millrace.coordinator.group.state.CoordinatorRecord;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupFixtures;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.group.state.GroupTable;
 import io.millrace.coordinator.group.state.MemberSettings;
@@ -18,7 +22,6 @@ import io.millrace.node.capacity.CapacityUsage;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -50,7 +53,7 @@ class GroupAdmissionTest {
         reject(ApiError.FairShareExceeded.class, subscribe("a", "n", costly), subscribe("b", "n", costly + 0));
         reject(ApiError.InvalidRequest.class, subscribe("a", "n", "({2}"));
         accept(EVE, subscribe("a", "same", costly + 0));
-        accept(EVE, new GroupCommand.Leave("a", "m1", false), subscribe("a", "n", costly));
+        accept(EVE, GroupFixtures.leave("a", "m1", false), subscribe("a", "n", costly));
         accept(BOB, subscribe("b", "m", costly));
     }
 
@@ -69,7 +72,7 @@ class GroupAdmissionTest {
                 join("e", "m", ""),
                 commit("e", "", 0, ""),
                 inTransaction(commit("e", "", -1, ""), true));
-        accept(EVE, new GroupCommand.Delete("d"), commit("e", "", 0, ""));
+        accept(EVE, GroupFixtures.delete("d"), commit("e", "", 0, ""));
         accept(BOB, commit("f", "", 0, ""));
     }
 
@@ -85,7 +88,7 @@ class GroupAdmissionTest {
         reject(ApiError.FairShareExceeded.class, heartbeat("a", "n", "", 0), commit("c", "", 0, metadata));
         accept(BOB, heartbeat("a", "n", "", 0));
         accept(EVE, heartbeat("a", "m", "", 1), commit("b", "", 0, metadata));
-        accept(EVE, new GroupCommand.EndTransaction("c", 1, 1, false), heartbeat("a", "o", "", 0));
+        accept(EVE, GroupFixtures.endTransaction("c", 1, 1, false), heartbeat("a", "o", "", 0));
     }
 
     @Test
@@ -98,8 +101,8 @@ class GroupAdmissionTest {
                 consumerHeartbeat("b", "m", "", 1));
         for (String group : List.of("a", "b")) {
             rejectCommits(group);
-            reject(ApiError.UnknownMember.class, new GroupCommand.Leave(group, "m", false));
-            accept(BOB, new GroupCommand.Leave(group, "m", true));
+            reject(ApiError.UnknownMember.class, GroupFixtures.leave(group, "m", false));
+            accept(BOB, GroupFixtures.leave(group, "m", true));
         }
         reject(ApiError.InstanceIdInUse.class, heartbeat("a", "n", "i", 0), consumerHeartbeat("b", "n", "i", 0));
         accept(BOB, heartbeat("a", "n", "i", 0), consumerHeartbeat("b", "m", "i", 0));
@@ -108,11 +111,10 @@ class GroupAdmissionTest {
 
     @Test
     void classicMemberBelongsToItsPrincipalButAnOperatorCanRemoveIt() throws IOException {
-        var member = new ClassicCommand.Identity("m", "");
-        var sync = new GroupCommand.Classic("g", new ClassicCommand.Sync(member, 1, "", "", Map.of()));
-        var heartbeat = new GroupCommand.Classic("g", new ClassicCommand.Heartbeat(member, 1));
-        var leave =
-                new GroupCommand.Classic("g", new ClassicCommand.Leave(List.of(new ClassicCommand.Identity("", "i"))));
+        var member = ClassicMessages.identity("m", "");
+        var sync = GroupFixtures.classic("g", ClassicFixtures.sync(member, 1, "", "", Map.of()));
+        var heartbeat = GroupFixtures.classic("g", ClassicFixtures.heartbeat(member, 1));
+        var leave = GroupFixtures.classic("g", ClassicMessages.leave(List.of(ClassicMessages.identity("", "i"))));
         accept(BOB, join("g", "m", "i"));
         reject(ApiError.NotAuthorized.class, join("g", "m", ""), join("g", "n", "i"), sync, heartbeat, leave);
         rejectCommits("g");
@@ -127,7 +129,16 @@ class GroupAdmissionTest {
         accept(
                 BOB,
                 commit("", "", -1, ""),
-                new GroupCommand.Configure("a", Optional.of(9L), Optional.of(3L), new ConsumerTimeouts(2, 1), false));
+                GroupCommand.newBuilder()
+                        .setConfigure(GroupCommand.Configure.newBuilder()
+                                .setGroup("a")
+                                .setSessionMillis(9)
+                                .setHeartbeatMillis(3)
+                                .setDefaults(StoredConsumerTimeouts.newBuilder()
+                                        .setSessionMillis(2)
+                                        .setHeartbeatMillis(1)
+                                        .build()))
+                        .build());
         GroupStateMachine machine = load(log);
         List<CoordinatorRecord> checkpoint = new ArrayList<>();
         for (var key = machine.keyAfter(""); key.isPresent(); key = machine.keyAfter(key.get())) {
@@ -144,38 +155,38 @@ class GroupAdmissionTest {
     @Test
     void anotherPrincipalCannotRemoveAConsumerWithLeaveGroup() throws IOException {
         accept(BOB, consumerHeartbeat("a", "m", "i", 0));
-        accept(
-                EVE,
-                new GroupCommand.Classic("a", new ClassicCommand.Leave(List.of(new ClassicCommand.Identity("", "i")))));
+        accept(EVE, GroupFixtures.classic("a", ClassicMessages.leave(List.of(ClassicMessages.identity("", "i")))));
         accept(BOB, consumerHeartbeat("a", "m", "i", 1));
     }
 
     private void rejectCommits(String group) throws IOException {
-        GroupCommand.Commit commit = commit(group, "m", 1, "");
+        GroupCommand commit = commit(group, "m", 1, "");
         reject(
                 ApiError.UnknownMember.class,
                 commit,
-                new GroupCommand.KafkaCommit(commit, ""),
+                GroupFixtures.kafkaCommit(commit, ""),
                 inTransaction(commit, false),
                 inTransaction(commit(group, "", -1, ""), false));
     }
 
     private void accept(Owner caller, GroupCommand... commands) throws IOException {
         for (GroupCommand command : commands) {
-            assertThat(send(caller, command)).as("%s", command).isNotInstanceOf(GroupReply.Rejected.class);
+            assertThat(send(caller, command)).as("%s", command).returns(false, GroupReply::hasRejected);
         }
     }
 
     private void reject(Class<? extends ApiError> error, GroupCommand... commands) throws IOException {
         for (GroupCommand command : commands) {
-            assertThat(send(EVE, command)).as("%s", command).extracting("error").isInstanceOf(error);
+            assertThat(send(EVE, command))
+                    .as("%s", command)
+                    .extracting(reply -> GroupFixtures.errorOf(reply))
+                    .isInstanceOf(error);
         }
     }
 
     private GroupReply send(Owner caller, GroupCommand command) throws IOException {
         GroupStateMachine machine = load(log);
-        var call = GroupCoordinator.MESSAGES.decodeCall(GroupCoordinator.MESSAGES.encodeCall(command, caller, ""));
-        var decision = machine.handle(call.command(), call.caller(), 0);
+        var decision = machine.handle(command, caller, 0);
         log.addAll(decision.records());
         assertThat(usage(machine))
                 .isEqualTo(usage(load(log)))
@@ -197,41 +208,33 @@ class GroupAdmissionTest {
 
     private static GroupCommand heartbeat(String group, String member, String instance, long epoch) {
         var settings = new MemberSettings(new TreeSet<>(), "", instance, "", "", 1_000, 1_000, Optional.empty());
-        return new GroupCommand.Heartbeat(group, member, epoch, Optional.of(settings), Set.of());
+        return GroupFixtures.heartbeat(group, member, epoch, Optional.of(settings), Set.of());
     }
 
     private static GroupCommand consumerHeartbeat(String group, String member, String instance, long epoch) {
-        var changes = new GroupCommand.SettingsChanges(
-                instance, Optional.empty(), Optional.of(1_000L), Optional.empty(), Optional.empty(), Optional.empty());
-        return new GroupCommand.ConsumerHeartbeat(
+        var changes = GroupFixtures.settingsChanges(instance, Optional.of(1_000L), Optional.empty(), Optional.empty());
+        return GroupFixtures.consumerHeartbeat(
                 group, member, epoch, "", new MemberSettings.Subscriber("", ""), 1_000, changes, Optional.empty());
     }
 
     private static GroupCommand join(String group, String id, String instance) {
-        var member = new ClassicMember(
-                id,
-                instance,
-                "",
-                "",
-                1_000,
-                1_000,
-                List.of(new ClassicMember.Protocol("range", Bytes.EMPTY)),
-                Owner.NONE);
-        return new GroupCommand.Classic(
-                group, new ClassicCommand.Join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
+        var member = ClassicFixtures.member(
+                id, instance, "", "", 1_000, 1_000, List.of(ClassicFixtures.protocol("range", ByteString.EMPTY)));
+        return GroupFixtures.classic(
+                group, ClassicFixtures.join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
     }
 
-    private static GroupCommand.Commit commit(String group, String member, long epoch, String metadata) {
-        var offset = new GroupCommand.PartitionOffset(new PartitionKey(7, 0), "t", new OffsetAndMetadata(1, metadata));
-        return new GroupCommand.Commit(group, member, epoch, List.of(offset), false);
+    private static GroupCommand commit(String group, String member, long epoch, String metadata) {
+        var offset = GroupMessages.partitionOffset(new PartitionKey(7, 0), "t", new OffsetAndMetadata(1, metadata));
+        return GroupFixtures.commit(group, member, epoch, List.of(offset), false);
     }
 
-    private static GroupCommand inTransaction(GroupCommand.Commit commit, boolean forAnyMember) {
-        return new GroupCommand.TransactionalCommit(commit, Optional.of(""), 1, 1, forAnyMember);
+    private static GroupCommand inTransaction(GroupCommand commit, boolean forAnyMember) {
+        return GroupFixtures.transactionalCommit(commit, Optional.of(""), 1, 1, forAnyMember);
     }
 
     private static GroupCommand subscribe(String group, String member, String pattern) {
         var settings = new MemberSettings(new TreeSet<>(), pattern, "", "", "", 1_000, 1_000, Optional.empty());
-        return new GroupCommand.Heartbeat(group, member, 0, Optional.of(settings), Set.of());
+        return GroupFixtures.heartbeat(group, member, 0, Optional.of(settings), Set.of());
     }
 }

@@ -9,23 +9,30 @@ import akka.actor.typed.ActorRef;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.coordinator.classic.ClassicCommand;
+import io.millrace.coordinator.classic.ClassicFixtures;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.format.EncodedError;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupFixtures;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.GroupStateMachine;
+import io.millrace.coordinator.group.state.Member;
 import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorActor;
 import io.millrace.coordinator.runtime.CoordinatorSettings;
 import io.millrace.node.CaughtUpView;
 import io.millrace.node.capacity.CapacityRegistry;
-import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.partition.raft.model.Payload;
@@ -34,9 +41,9 @@ import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.v1.HeartbeatResponse;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -128,7 +135,7 @@ class GroupCoordinatorTest {
     }
 
     private static GroupCommand joining(String member) {
-        return new GroupCommand.Heartbeat(
+        return GroupFixtures.heartbeat(
                 GROUP,
                 member,
                 0,
@@ -137,18 +144,17 @@ class GroupCoordinatorTest {
                 Set.of());
     }
 
-    private static GroupCommand heartbeat(String member, GroupReply.Assigned last) {
-        return new GroupCommand.Heartbeat(
-                GROUP, member, last.memberEpoch(), Optional.empty(), new TreeSet<>(last.assignment()));
+    private static GroupCommand heartbeat(String member, HeartbeatResponse last) {
+        return GroupFixtures.heartbeat(
+                GROUP, member, last.getMemberEpoch(), Optional.empty(), new TreeSet<>(GroupFixtures.assignment(last)));
     }
 
     private static GroupCommand commit(long offset) {
-        return new GroupCommand.Commit(
+        return GroupFixtures.commit(
                 "standalone",
                 "",
                 0,
-                List.of(new GroupCommand.PartitionOffset(
-                        new PartitionKey(7, 0), "t", new OffsetAndMetadata(offset, ""))),
+                List.of(GroupMessages.partitionOffset(new PartitionKey(7, 0), "t", new OffsetAndMetadata(offset, ""))),
                 false);
     }
 
@@ -162,16 +168,16 @@ class GroupCoordinatorTest {
         write.replyTo().tell(new PartitionReply.Produced(write.requestId(), offset, write.recordCount(), false));
     }
 
-    private <T extends GroupReply> T expectResponse(long request, Class<T> type) {
+    private <T> T expectResponse(long request, Class<T> type) {
         PartitionReply.Coordinated reply = client.expectMessageClass(PartitionReply.Coordinated.class);
         assertThat(reply.requestId()).isEqualTo(request);
-        return type.cast(GroupCoordinator.MESSAGES.decodeReply(reply.response()));
+        return GroupFixtures.expect(GroupCoordinator.MESSAGES.decodeReply(reply.response()), type);
     }
 
-    private GroupReply.Assigned join(String member) {
+    private HeartbeatResponse join(String member) {
         long request = send(joining(member), 0);
         commit(expectWrite(), 0);
-        return expectResponse(request, GroupReply.Assigned.class);
+        return expectResponse(request, HeartbeatResponse.class);
     }
 
     @Test
@@ -179,14 +185,15 @@ class GroupCoordinatorTest {
         startEmpty();
         long joinRequest = send(joining("a"), 0);
         PartitionCommand.Produce write = expectWrite();
-        long describeRequest = send(new GroupCommand.Describe(GROUP), 0);
+        long describeRequest = send(GroupFixtures.describe(GROUP), 0);
         client.expectNoMessage(Duration.ZERO);
 
         commit(write, 0);
 
-        assertThat(expectResponse(joinRequest, GroupReply.Assigned.class).assignment())
+        assertThat(GroupFixtures.assignment(expectResponse(joinRequest, HeartbeatResponse.class)))
                 .hasSize(2);
-        assertThat(expectResponse(describeRequest, GroupReply.Described.class).members())
+        assertThat(Member.byId(expectResponse(describeRequest, GroupReply.Described.class)
+                        .getMembersList()))
                 .containsKey("a");
         assertThat(ready).hasValue(1);
     }
@@ -196,7 +203,7 @@ class GroupCoordinatorTest {
         startEmpty();
         long first = send(classicJoin("a"), 60_000);
         commit(expectWrite(), 0);
-        expectResponse(first, GroupReply.Classic.class);
+        expectResponse(first, ClassicReply.class);
         long held = send(classicJoin("b"), 60_000);
         commit(expectWrite(), 2);
 
@@ -208,10 +215,10 @@ class GroupCoordinatorTest {
     }
 
     private static GroupCommand classicJoin(String id) {
-        ClassicMember member = new ClassicMember(
-                id, "", "", "", 60_000, 60_000, List.of(new ClassicMember.Protocol("p", Bytes.utf8("m"))), Owner.NONE);
-        return new GroupCommand.Classic(
-                GROUP, new ClassicCommand.Join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
+        ClassicMember member = ClassicFixtures.member(
+                id, "", "", "", 60_000, 60_000, List.of(ClassicFixtures.protocol("p", ByteString.copyFromUtf8("m"))));
+        return GroupFixtures.classic(
+                GROUP, ClassicFixtures.join(member, ClassicCommand.IdSource.GENERATED, "consumer", true));
     }
 
     @Test
@@ -264,12 +271,13 @@ class GroupCoordinatorTest {
                         Optional.of("c"), 1, OptionalInt.of(1), new TreeMap<>(), new TreeSet<>(), topics, 9));
         startEmpty();
         for (int group = 0; group < 20; group++) {
-            GroupCommand.Heartbeat joinRequest = (GroupCommand.Heartbeat) joining("a");
+            GroupCommand.Heartbeat joinRequest = joining("a").getHeartbeat();
             long request = send(
-                    new GroupCommand.Heartbeat("group-" + group, "a", 0, joinRequest.settings(), joinRequest.owned()),
+                    GroupFixtures.heartbeat(
+                            "group-" + group, "a", 0, MemberSettings.requestedBy(joinRequest), Set.of()),
                     0);
             commit(expectWrite(), group);
-            expectResponse(request, GroupReply.Assigned.class);
+            expectResponse(request, HeartbeatResponse.class);
         }
         CaughtUpView.change(
                 view,
@@ -296,46 +304,46 @@ class GroupCoordinatorTest {
         PartitionCommand.Fetch fetch = partition.expectMessageClass(PartitionCommand.Fetch.class);
         assertThat(fetch.offset()).isEqualTo(100);
         // Requests are rejected until the whole log is loaded.
-        send(new GroupCommand.ListGroups(), 0);
+        send(GroupFixtures.listGroups(), 0);
         client.expectMessageClass(PartitionReply.NotLeader.class);
         assertThat(ready).hasValue(1);
         fetch.replyTo().tell(new PartitionReply.Fetched(fetch.requestId(), LogSlice.of(log), 100, 102));
 
-        long query = send(new GroupCommand.FetchOffsets("standalone", "", 0), 0);
-        assertThat(expectResponse(query, GroupReply.Offsets.class).offsets())
-                .containsExactly(new GroupReply.OffsetEntry(new PartitionKey(7, 0), new OffsetAndMetadata(5, "")));
+        long query = send(GroupFixtures.fetchOffsets("standalone", "", 0), 0);
+        assertThat(expectResponse(query, GroupReply.Offsets.class).getOffsetsList())
+                .containsExactly(new OffsetAndMetadata(5, "").toStored(new PartitionKey(7, 0)));
         assertThat(ready).hasValue(2);
     }
 
     @Test
     void heartbeatIsDelayedUntilChangeOrHeartbeatInterval() {
         startEmpty();
-        GroupReply.Assigned a = join("a");
+        HeartbeatResponse a = join("a");
         long delayed = send(heartbeat("a", a), 60_000);
         advance(SESSION / 3 - 1);
         client.expectNoMessage(Duration.ZERO);
         advance(1);
-        assertThat(expectResponse(delayed, GroupReply.Assigned.class)).isEqualTo(a);
+        assertThat(expectResponse(delayed, HeartbeatResponse.class)).isEqualTo(a);
 
         delayed = send(heartbeat("a", a), 60_000);
         long joinRequest = send(joining("b"), 0);
         commit(expectWrite(), 3);
-        GroupReply.Assigned half = expectResponse(delayed, GroupReply.Assigned.class);
-        assertThat(half.memberEpoch()).isGreaterThan(a.memberEpoch());
-        assertThat(half.assignment()).hasSize(1);
-        expectResponse(joinRequest, GroupReply.Assigned.class);
+        HeartbeatResponse half = expectResponse(delayed, HeartbeatResponse.class);
+        assertThat(half.getMemberEpoch()).isGreaterThan(a.getMemberEpoch());
+        assertThat(GroupFixtures.assignment(half)).hasSize(1);
+        expectResponse(joinRequest, HeartbeatResponse.class);
     }
 
     @Test
     void newerHeartbeatReplacesDelayedOne() {
         startEmpty();
-        GroupReply.Assigned a = join("a");
+        HeartbeatResponse a = join("a");
         long first = send(heartbeat("a", a), 60_000);
         long second = send(heartbeat("a", a), 60_000);
-        expectResponse(first, GroupReply.Assigned.class);
+        expectResponse(first, HeartbeatResponse.class);
         client.expectNoMessage(Duration.ZERO);
         advance(SESSION / 3);
-        expectResponse(second, GroupReply.Assigned.class);
+        expectResponse(second, HeartbeatResponse.class);
     }
 
     /**
@@ -345,34 +353,34 @@ class GroupCoordinatorTest {
     @Test
     void staleHeartbeatIsRejectedWithoutAffectingDelayedOne() {
         startEmpty();
-        GroupReply.Assigned a = join("a");
+        HeartbeatResponse a = join("a");
         long joinRequest = send(joining("b"), 0);
         commit(expectWrite(), 3);
-        expectResponse(joinRequest, GroupReply.Assigned.class);
+        expectResponse(joinRequest, HeartbeatResponse.class);
         long update = send(heartbeat("a", a), 0);
-        GroupReply.Assigned half = expectResponse(update, GroupReply.Assigned.class);
+        HeartbeatResponse half = expectResponse(update, HeartbeatResponse.class);
         long delayed = send(heartbeat("a", half), 60_000); // confirms the revocation
         commit(expectWrite(), 5);
         client.expectNoMessage(Duration.ZERO);
 
         long late = send(heartbeat("a", a), 60_000);
-        expectResponse(late, GroupReply.Rejected.class);
+        expectResponse(late, EncodedError.class);
         client.expectNoMessage(Duration.ZERO);
         advance(SESSION / 3);
-        assertThat(expectResponse(delayed, GroupReply.Assigned.class)).isEqualTo(half);
+        assertThat(expectResponse(delayed, HeartbeatResponse.class)).isEqualTo(half);
     }
 
     @Test
     void memberIsRemovedWhenSessionExpires() {
         startEmpty();
-        GroupReply.Assigned a = join("a");
+        HeartbeatResponse a = join("a");
         advance(SESSION - 1);
         partition.expectNoMessage(Duration.ZERO);
         advance(1);
         commit(expectWrite(), 3);
 
         long query = send(heartbeat("a", a), 0);
-        assertThat(expectResponse(query, GroupReply.Rejected.class).error())
+        assertThat(CommonMessages.decode(expectResponse(query, EncodedError.class)))
                 .isEqualTo(new ApiError.UnknownMember(GROUP, "a"));
     }
 
@@ -396,15 +404,16 @@ class GroupCoordinatorTest {
         client.expectMessage(new PartitionReply.DiskFull(commitRequest));
         // a metadata change must not resume serving with the old state
         CaughtUpView.change(view, ClusterMetadata.EMPTY);
-        send(new GroupCommand.FetchOffsets("standalone", "", 0), 0);
+        send(GroupFixtures.fetchOffsets("standalone", "", 0), 0);
         client.expectMessageClass(PartitionReply.NotLeader.class);
         CaughtUpView.change(view, metadata());
 
         advance(100);
         PartitionCommand.GetOffsets request = partition.expectMessageClass(PartitionCommand.GetOffsets.class);
         request.replyTo().tell(new PartitionReply.Offsets(request.requestId(), 0, 0, Optional.empty()));
-        long query = send(new GroupCommand.FetchOffsets("standalone", "", 0), 0);
-        assertThat(expectResponse(query, GroupReply.Offsets.class).offsets()).isEmpty();
+        long query = send(GroupFixtures.fetchOffsets("standalone", "", 0), 0);
+        assertThat(expectResponse(query, GroupReply.Offsets.class).getOffsetsList())
+                .isEmpty();
     }
 
     /**
@@ -423,8 +432,9 @@ class GroupCoordinatorTest {
             retry.replyTo().tell(new PartitionReply.Offsets(retry.requestId(), 0, 0, Optional.empty()));
             return null;
         });
-        long query = send(new GroupCommand.FetchOffsets("standalone", "", 0), 0);
-        assertThat(expectResponse(query, GroupReply.Offsets.class).offsets()).isEmpty();
+        long query = send(GroupFixtures.fetchOffsets("standalone", "", 0), 0);
+        assertThat(expectResponse(query, GroupReply.Offsets.class).getOffsetsList())
+                .isEmpty();
     }
 
     @Test

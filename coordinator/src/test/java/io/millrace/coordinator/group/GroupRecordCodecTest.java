@@ -3,19 +3,20 @@ package io.millrace.coordinator.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
+import io.millrace.coordinator.classic.ClassicFixtures;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.group.state.CoordinatorRecord;
 import io.millrace.coordinator.group.state.Member;
 import io.millrace.coordinator.group.state.MemberSettings;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import java.io.IOException;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -71,7 +72,11 @@ class GroupRecordCodecTest {
                 List.of(new Member.HeldPartition(PARTITION, 2)),
                 List.of(new Member.HeldPartition(new PartitionKey(7, 2), 3)),
                 true,
-                Optional.of(new Member.KafkaConsumer("c", "h", 8)));
+                Optional.of(StoredKafkaConsumer.newBuilder()
+                        .setClientId("c")
+                        .setClientHost("h")
+                        .setPreviousEpoch(8)
+                        .build()));
 
         assertFormat(
                 new CoordinatorRecord.MemberRecord("g", "m", member),
@@ -88,20 +93,31 @@ class GroupRecordCodecTest {
     }
 
     @Test
-    void classicGroupSurvivesEncodingInEveryPhase() throws IOException {
+    void classicGroupHasStableBytesInEveryPhase() throws IOException {
         List<ClassicMember.Protocol> protocols = List.of(
-                new ClassicMember.Protocol("sticky", Bytes.utf8("s")),
-                new ClassicMember.Protocol("range", Bytes.EMPTY));
+                ClassicFixtures.protocol("sticky", ByteString.copyFromUtf8("s")),
+                ClassicFixtures.protocol("range", ByteString.EMPTY));
         List<ClassicMember> members = List.of(
-                new ClassicMember("b", "i", "c", "h", 10, 11, protocols, Owner.NONE),
-                new ClassicMember("a", "", "", "", 12, 13, protocols, Owner.NONE));
-        for (ClassicGroupMetadata.Phase phase : ClassicGroupMetadata.Phase.values()) {
-            var record = new CoordinatorRecord.ClassicRecord(
-                    "g",
-                    new ClassicGroupMetadata(
-                            4, phase, "consumer", "range", "a", members, Map.of("b", Bytes.utf8("p"))));
-
-            assertThat(codec.decode("g", codec.encode(record))).contains(record);
+                ClassicFixtures.member("b", "i", "c", "h", 10, 11, protocols).toBuilder()
+                        .setAssignment(ByteString.copyFromUtf8("p"))
+                        .build(),
+                ClassicFixtures.member("a", "", "", "", 12, 13, protocols));
+        List<String> phases = List.of("EMPTY", "PREPARING_REBALANCE", "COMPLETING_REBALANCE", "STABLE");
+        for (int number = 0; number < phases.size(); number++) {
+            var metadata = ClassicGroupMetadata.newBuilder()
+                    .setGeneration(4)
+                    .setPhase(ClassicGroupMetadata.Phase.valueOf(phases.get(number)))
+                    .setProtocolType("t")
+                    .setProtocol("r")
+                    .setLeader("a")
+                    .addAllMembers(members)
+                    .build();
+            String protocolsHex = " 3a0b 0a06737469636b79 120173 3a07 0a0572616e6765";
+            assertFormat(
+                    new CoordinatorRecord.ClassicRecord("g", metadata),
+                    (number == 0 ? "4255 0804" : "4257 0804 100" + number) + " 1a0174 220172 2a0161"
+                            + " 3229 0a0162 120169 1a0163 220168 280a 300b" + protocolsHex + " 420170"
+                            + " 321d 0a0161 280c 300d" + protocolsHex);
         }
     }
 

@@ -15,8 +15,8 @@ import io.millrace.controller.metadata.MemberDecisions;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.group.state.GroupFixtures;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.node.cluster.controller.ControllerClient;
 import io.millrace.node.error.ApiError;
@@ -78,11 +78,8 @@ class GroupsTopicCreationTest {
     }
 
     private CompletableFuture<GroupReply.OffsetsCommitted> commit() {
-        return groups.ask(
-                        "readers",
-                        new GroupCommand.Commit("readers", "", 0, List.of(), false),
-                        GroupReply.OffsetsCommitted.class,
-                        TIMEOUT_MILLIS)
+        return groups.ask(GroupFixtures.commit("readers", "", 0, List.of(), false), TIMEOUT_MILLIS)
+                .thenApply(GroupReply::getOffsetsCommitted)
                 .toCompletableFuture();
     }
 
@@ -122,11 +119,8 @@ class GroupsTopicCreationTest {
 
     @Test
     void readOnlyRequestDoesNotCreateTopic() {
-        assertThatThrownBy(groups.ask(
-                                "readers",
-                                new GroupCommand.Describe("readers"),
-                                GroupReply.Described.class,
-                                TIMEOUT_MILLIS)
+        assertThatThrownBy(groups.ask(GroupFixtures.describe("readers"), TIMEOUT_MILLIS)
+                        .thenApply(GroupReply::getDescribed)
                         .toCompletableFuture()::join)
                 .rootCause()
                 .isInstanceOfSatisfying(

@@ -1,14 +1,15 @@
 package io.millrace.coordinator.group.classic;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
 import io.millrace.node.capacity.Owner;
-import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -17,6 +18,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -49,11 +51,11 @@ final class ClassicGroup {
 
         Session(ClassicMember member, long nowMillis) {
             this.member = member;
-            this.expiresMillis = nowMillis + member.sessionTimeoutMillis();
+            this.expiresMillis = nowMillis + member.getSessionTimeoutMillis();
         }
 
         void renew(long nowMillis) {
-            expiresMillis = Math.max(expiresMillis, nowMillis + member.sessionTimeoutMillis());
+            expiresMillis = Math.max(expiresMillis, nowMillis + member.getSessionTimeoutMillis());
         }
 
         /** A member cannot send heartbeats while it waits for a response, so its session does not expire then. */
@@ -66,7 +68,7 @@ final class ClassicGroup {
     private final long initialDelayMillis;
     private final Map<String, Session> sessions = new LinkedHashMap<>();
     private final Map<String, Session> byInstanceId = new HashMap<>();
-    private final Map<String, Bytes> assignments = new HashMap<>();
+    private final Map<String, ByteString> assignments = new HashMap<>();
     private int generation;
     private Phase phase;
     private String protocolType;
@@ -84,22 +86,36 @@ final class ClassicGroup {
     ClassicGroup(String name, ClassicGroupMetadata stored, long initialDelayMillis, long sinceMillis) {
         this.name = name;
         this.initialDelayMillis = initialDelayMillis;
-        this.generation = stored.generation();
-        this.phase = stored.phase();
-        this.protocolType = stored.protocolType();
-        this.protocol = stored.protocol();
-        this.leader = stored.leader();
-        assignments.putAll(stored.assignments());
-        stored.members().forEach(member -> add(member, sinceMillis).mustSync = phase == Phase.COMPLETING_REBALANCE);
+        this.generation = stored.getGeneration();
+        this.phase = stored.getPhase();
+        this.protocolType = stored.getProtocolType();
+        this.protocol = stored.getProtocol();
+        this.leader = stored.getLeader();
+        for (ClassicMember member : stored.getMembersList()) {
+            add(member.toBuilder().clearAssignment().build(), sinceMillis).mustSync =
+                    phase == Phase.COMPLETING_REBALANCE;
+            if (member.hasAssignment()) {
+                assignments.put(member.getId(), member.getAssignment());
+            }
+        }
         if (phase != Phase.STABLE) {
             startPhaseTimeout(sinceMillis);
         }
     }
 
     ClassicGroupMetadata metadata() {
-        List<ClassicMember> members =
-                sessions.values().stream().map(session -> session.member).toList();
-        return new ClassicGroupMetadata(generation, phase, protocolType, protocol, leader, members, assignments);
+        ClassicGroupMetadata.Builder metadata = ClassicGroupMetadata.newBuilder()
+                .setGeneration(generation)
+                .setPhase(phase)
+                .setProtocolType(protocolType)
+                .setProtocol(protocol)
+                .setLeader(leader);
+        sessions.forEach((id, session) -> {
+            ClassicMember.Builder member = session.member.toBuilder();
+            Optional.ofNullable(assignments.get(id)).ifPresent(member::setAssignment);
+            metadata.addMembers(member);
+        });
+        return metadata.build();
     }
 
     /** Stores the metadata if the last operation made a change that must be durable. */
@@ -123,36 +139,38 @@ final class ClassicGroup {
     }
 
     long assignmentBytes() {
-        return assignments.values().stream().mapToLong(Bytes::size).sum();
+        return assignments.values().stream().mapToLong(ByteString::size).sum();
     }
 
     /** Returns the member that a joining member updates or replaces, or null if it is new. */
     @Nullable ClassicMember predecessor(ClassicMember joining) {
-        Session session = sessions.getOrDefault(joining.id(), byInstanceId.get(joining.instanceId()));
+        Session session = sessions.getOrDefault(joining.getId(), byInstanceId.get(joining.getInstanceId()));
         return session == null ? null : session.member;
     }
 
     Stream<Owner> owners() {
-        return sessions.values().stream().map(session -> session.member.owner());
+        return sessions.values().stream().map(session -> ClassicMessages.ownerOf(session.member));
     }
 
     /** Returns whether the member id or the instance id belongs to another principal than the caller. */
     boolean isForeign(Identity identity, Owner caller) {
         return Stream.concat(
-                        Stream.ofNullable(sessions.get(identity.memberId())),
-                        Stream.ofNullable(byInstanceId.get(identity.instanceId())))
-                .anyMatch(session -> !session.member.owner().admits(caller));
+                        Stream.ofNullable(sessions.get(identity.getMemberId())),
+                        Stream.ofNullable(byInstanceId.get(identity.getInstanceId())))
+                .anyMatch(session -> !ClassicMessages.ownerOf(session.member).admits(caller));
     }
 
     ClassicError checkMember(Identity sender) {
-        if (sender.instanceId().isEmpty()) {
-            return has(sender.memberId()) ? ClassicError.NONE : ClassicError.UNKNOWN_MEMBER_ID;
+        if (sender.getInstanceId().isEmpty()) {
+            return has(sender.getMemberId()) ? ClassicError.NONE : ClassicError.UNKNOWN_MEMBER_ID;
         }
-        Session session = byInstanceId.get(sender.instanceId());
+        Session session = byInstanceId.get(sender.getInstanceId());
         if (session == null) {
             return ClassicError.UNKNOWN_MEMBER_ID;
         }
-        return session.member.id().equals(sender.memberId()) ? ClassicError.NONE : ClassicError.FENCED_INSTANCE_ID;
+        return session.member.getId().equals(sender.getMemberId())
+                ? ClassicError.NONE
+                : ClassicError.FENCED_INSTANCE_ID;
     }
 
     /** Checks that the sender is a member of the current generation, and renews its session if so. */
@@ -163,7 +181,7 @@ final class ClassicGroup {
         } else if (senderGeneration != generation) {
             return ClassicError.ILLEGAL_GENERATION;
         }
-        session(sender.memberId()).renew(nowMillis);
+        session(sender.getMemberId()).renew(nowMillis);
         return ClassicError.NONE;
     }
 
@@ -184,17 +202,19 @@ final class ClassicGroup {
 
     /** Returns whether the joining member has a protocol in common with all other members. */
     boolean supports(ClassicCommand.Join join) {
-        return !join.protocolType().isEmpty()
-                && (sessions.isEmpty() || join.protocolType().equals(protocolType))
-                && !commonProtocols(join.member(), predecessor(join.member())).isEmpty();
+        return !join.getProtocolType().isEmpty()
+                && (sessions.isEmpty() || join.getProtocolType().equals(protocolType))
+                && !commonProtocols(join.getMember(), predecessor(join.getMember()))
+                        .isEmpty();
     }
 
     private Set<String> commonProtocols(ClassicMember first, @Nullable ClassicMember ignored) {
         Set<String> common = new LinkedHashSet<>();
-        first.protocols().forEach(supported -> common.add(supported.name()));
+        first.getProtocolsList().forEach(supported -> common.add(supported.getName()));
         for (Session session : sessions.values()) {
-            if (ignored == null || !session.member.id().equals(ignored.id())) {
-                common.removeIf(candidate -> session.member.metadata(candidate).isEmpty());
+            if (ignored == null || !session.member.getId().equals(ignored.getId())) {
+                common.removeIf(candidate ->
+                        ClassicMessages.metadataOf(session.member, candidate).isEmpty());
             }
         }
         return common;
@@ -205,10 +225,10 @@ final class ClassicGroup {
         Map<String, Integer> votes = new LinkedHashMap<>();
         commonProtocols(sessions.values().iterator().next().member, null).forEach(common -> votes.put(common, 0));
         for (Session session : sessions.values()) {
-            session.member.protocols().stream()
-                    .filter(supported -> votes.containsKey(supported.name()))
+            session.member.getProtocolsList().stream()
+                    .filter(supported -> votes.containsKey(supported.getName()))
                     .findFirst()
-                    .ifPresent(preferred -> votes.merge(preferred.name(), 1, Integer::sum));
+                    .ifPresent(preferred -> votes.merge(preferred.getName(), 1, Integer::sum));
         }
         Map.Entry<String, Integer> best = Collections.max(votes.entrySet(), Map.Entry.comparingByValue());
         return best.getValue().equals(votes.get(protocol)) ? protocol : best.getKey();
@@ -216,48 +236,48 @@ final class ClassicGroup {
 
     /** Handles a join that has passed all checks. */
     void join(long requestId, ClassicCommand.Join join, long nowMillis, ClassicOutput out) {
-        ClassicMember member = join.member();
+        ClassicMember member = join.getMember();
         ClassicMember before = predecessor(member);
-        protocolType = join.protocolType();
+        protocolType = join.getProtocolType();
         if (before == null) {
             add(member, nowMillis);
             if (phase == Phase.EMPTY || delayedUntilMillis != NEVER) {
                 delayedUntilMillis = nowMillis + initialDelayMillis;
             }
-        } else if (!before.id().equals(member.id())) {
+        } else if (!before.getId().equals(member.getId())) {
             String previousLeader = leader;
             replace(before, member, nowMillis, out);
             // While the rebalance is completing, the leader assigns to the old id, so another rebalance is needed.
             if (phase == Phase.STABLE && selectProtocol().equals(protocol)) {
                 changed = true;
                 // A client without KIP-814 must not learn that it leads, because it would compute an assignment.
-                out.respond(requestId, joined(member.id(), join.canSkipAssignment() ? leader : previousLeader));
+                out.respond(requestId, joined(member.getId(), join.getCanSkipAssignment() ? leader : previousLeader));
                 return;
             }
-        } else if (before.protocols().equals(member.protocols())
-                && (phase == Phase.COMPLETING_REBALANCE || (phase == Phase.STABLE && !leader.equals(member.id())))) {
+        } else if (before.getProtocolsList().equals(member.getProtocolsList())
+                && (phase == Phase.COMPLETING_REBALANCE || (phase == Phase.STABLE && !leader.equals(member.getId())))) {
             // The member missed the response. The leader of a stable group, however, joins to request a rebalance.
-            session(member.id()).renew(nowMillis);
-            out.respond(requestId, joined(member.id(), leader));
+            session(member.getId()).renew(nowMillis);
+            out.respond(requestId, joined(member.getId(), leader));
             return;
         } else {
             update(member);
         }
         prepareRebalance(nowMillis, out);
-        hold(session(member.id()), requestId, nowMillis, out);
+        hold(session(member.getId()), requestId, nowMillis, out);
         tryCompleteJoin(nowMillis, out);
     }
 
     /** Replaces a static member with its new incarnation, which inherits the assignment and the leadership. */
     private void replace(ClassicMember before, ClassicMember member, long nowMillis, ClassicOutput out) {
-        Bytes assignment = assignments.get(before.id());
-        remove(session(before.id()), ClassicError.FENCED_INSTANCE_ID, out);
+        ByteString assignment = assignments.get(before.getId());
+        remove(session(before.getId()), ClassicError.FENCED_INSTANCE_ID, out);
         add(member, nowMillis);
         if (assignment != null) {
-            assignments.put(member.id(), assignment);
+            assignments.put(member.getId(), assignment);
         }
-        if (leader.equals(before.id())) {
-            leader = member.id();
+        if (leader.equals(before.getId())) {
+            leader = member.getId();
         }
     }
 
@@ -275,7 +295,7 @@ final class ClassicGroup {
     private void prepareRebalance(long nowMillis, ClassicOutput out) {
         if (phase != Phase.PREPARING_REBALANCE) {
             for (Session session : sessions.values()) {
-                release(session, new ClassicReply.Status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
+                release(session, ClassicMessages.status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
             }
             enter(Phase.PREPARING_REBALANCE);
             startPhaseTimeout(nowMillis);
@@ -296,13 +316,13 @@ final class ClassicGroup {
     private void completeJoin(long nowMillis, ClassicOutput out) {
         List<String> joined = sessions.values().stream()
                 .filter(session -> session.heldRequest != null)
-                .map(session -> session.member.id())
+                .map(session -> session.member.getId())
                 .toList();
         startGeneration(Phase.COMPLETING_REBALANCE, selectProtocol(), joined.contains(leader) ? leader : joined.get(0));
         startPhaseTimeout(nowMillis);
         for (Session session : sessions.values()) {
             session.mustSync = true;
-            release(session, joined(session.member.id(), leader), nowMillis, out);
+            release(session, joined(session.member.getId(), leader), nowMillis, out);
         }
     }
 
@@ -317,41 +337,50 @@ final class ClassicGroup {
 
     private ClassicReply joined(String memberId, String reportedLeader) {
         boolean leads = memberId.equals(reportedLeader);
-        List<ClassicReply.Subscription> members = new ArrayList<>();
+        ClassicReply.Joined.Builder joined = ClassicReply.Joined.newBuilder()
+                .setGeneration(generation)
+                .setProtocolType(protocolType)
+                .setProtocol(protocol)
+                .setLeader(reportedLeader)
+                .setMemberId(memberId)
+                .setSkipAssignment(leads && phase == Phase.STABLE);
         if (leads) {
-            sessions.forEach((id, session) -> members.add(new ClassicReply.Subscription(
-                    id,
-                    session.member.instanceId(),
-                    session.member.metadata(protocol).orElseThrow())));
+            sessions.forEach((id, session) -> joined.addMembersBuilder()
+                    .setMemberId(id)
+                    .setInstanceId(session.member.getInstanceId())
+                    .setMetadata(
+                            ClassicMessages.metadataOf(session.member, protocol).orElseThrow()));
         }
-        return new ClassicReply.Joined(
-                generation, protocolType, protocol, reportedLeader, memberId, members, leads && phase == Phase.STABLE);
+        return ClassicReply.newBuilder().setJoined(joined).build();
     }
 
     // SyncGroup.
 
     /** @param assignmentBytesMax the maximum total size of the leader's assignments */
     void sync(long requestId, ClassicCommand.Sync sync, long assignmentBytesMax, long nowMillis, ClassicOutput out) {
-        ClassicError error = heartbeat(sync.sender(), sync.generation(), nowMillis);
+        ClassicError error = heartbeat(sync.getSender(), sync.getGeneration(), nowMillis);
         boolean assigns = phase == Phase.COMPLETING_REBALANCE
-                && leader.equals(sync.sender().memberId());
+                && leader.equals(sync.getSender().getMemberId());
         if (error == ClassicError.NONE
-                && !(matches(sync.protocolType(), protocolType) && matches(sync.protocol(), protocol))) {
+                && !(matches(sync.getProtocolType(), protocolType) && matches(sync.getProtocol(), protocol))) {
             error = ClassicError.INCONSISTENT_GROUP_PROTOCOL;
         } else if (error == ClassicError.NONE
                 && assigns
-                && sync.assignments().values().stream().mapToLong(Bytes::size).sum() > assignmentBytesMax) {
+                && sync.getAssignmentsMap().values().stream()
+                                .mapToLong(ByteString::size)
+                                .sum()
+                        > assignmentBytesMax) {
             error = ClassicError.GROUP_MAX_SIZE_REACHED;
         }
         if (error != ClassicError.NONE) {
-            out.respond(requestId, new ClassicReply.Status(error));
+            out.respond(requestId, ClassicMessages.status(error));
             return;
         }
-        Session sender = session(sync.sender().memberId());
+        Session sender = session(sync.getSender().getMemberId());
         sender.mustSync = false;
         hold(sender, requestId, nowMillis, out);
         if (assigns) {
-            assignments.putAll(sync.assignments());
+            assignments.putAll(sync.getAssignmentsMap());
             assignments.keySet().retainAll(sessions.keySet());
             enter(Phase.STABLE);
             sessions.values().forEach(session -> release(session, synced(session), nowMillis, out));
@@ -365,8 +394,12 @@ final class ClassicGroup {
     }
 
     private ClassicReply synced(Session session) {
-        return new ClassicReply.Synced(
-                protocolType, protocol, assignments.getOrDefault(session.member.id(), Bytes.EMPTY));
+        return ClassicReply.newBuilder()
+                .setSynced(ClassicReply.Synced.newBuilder()
+                        .setProtocolType(protocolType)
+                        .setProtocol(protocol)
+                        .setAssignment(assignments.getOrDefault(session.member.getId(), ByteString.EMPTY)))
+                .build();
     }
 
     // LeaveGroup and timeouts.
@@ -374,9 +407,11 @@ final class ClassicGroup {
     List<ClassicError> leave(List<Identity> leaving, long nowMillis, ClassicOutput out) {
         List<ClassicError> errors = new ArrayList<>();
         for (Identity identity : leaving) {
-            Session instance = byInstanceId.get(identity.instanceId());
-            String id = identity.memberId().isEmpty() && instance != null ? instance.member.id() : identity.memberId();
-            ClassicError error = checkMember(new Identity(id, identity.instanceId()));
+            Session instance = byInstanceId.get(identity.getInstanceId());
+            String id = identity.getMemberId().isEmpty() && instance != null
+                    ? instance.member.getId()
+                    : identity.getMemberId();
+            ClassicError error = checkMember(ClassicMessages.identity(id, identity.getInstanceId()));
             if (error == ClassicError.NONE) {
                 remove(session(id), ClassicError.UNKNOWN_MEMBER_ID, out);
             }
@@ -416,7 +451,7 @@ final class ClassicGroup {
             return;
         }
         if (timedOut) {
-            removeIf(session -> session.heldRequest == null && !session.member.isStatic(), out);
+            removeIf(session -> session.heldRequest == null && !ClassicMessages.isStatic(session.member), out);
             startPhaseTimeout(nowMillis); // applies if only static members remain, and none of them has joined
         }
         if (timedOut && sessions.values().stream().anyMatch(session -> session.heldRequest != null)) {
@@ -435,7 +470,7 @@ final class ClassicGroup {
 
     private void startPhaseTimeout(long nowMillis) {
         phaseDeadlineMillis = sessions.values().stream()
-                .mapToLong(session -> nowMillis + session.member.rebalanceTimeoutMillis())
+                .mapToLong(session -> nowMillis + session.member.getRebalanceTimeoutMillis())
                 .max()
                 .orElse(NEVER);
     }
@@ -446,17 +481,17 @@ final class ClassicGroup {
 
     private Session add(ClassicMember member, long nowMillis) {
         Session session = new Session(member, nowMillis);
-        sessions.put(member.id(), session);
-        if (member.isStatic()) {
-            byInstanceId.put(member.instanceId(), session);
+        sessions.put(member.getId(), session);
+        if (ClassicMessages.isStatic(member)) {
+            byInstanceId.put(member.getInstanceId(), session);
         }
-        memberBytes += member.sizeBytes();
+        memberBytes += ClassicMessages.sizeBytes(member);
         return session;
     }
 
     private void update(ClassicMember member) {
-        Session session = session(member.id());
-        memberBytes += member.sizeBytes() - session.member.sizeBytes();
+        Session session = session(member.getId());
+        memberBytes += ClassicMessages.sizeBytes(member) - ClassicMessages.sizeBytes(session.member);
         session.member = member;
     }
 
@@ -468,17 +503,17 @@ final class ClassicGroup {
 
     private void remove(Session session, ClassicError heldRequestError, ClassicOutput out) {
         if (session.heldRequest != null) {
-            out.respond(session.heldRequest, new ClassicReply.Status(heldRequestError));
+            out.respond(session.heldRequest, ClassicMessages.status(heldRequestError));
         }
-        sessions.remove(session.member.id());
-        byInstanceId.remove(session.member.instanceId());
-        assignments.remove(session.member.id());
-        memberBytes -= session.member.sizeBytes();
+        sessions.remove(session.member.getId());
+        byInstanceId.remove(session.member.getInstanceId());
+        assignments.remove(session.member.getId());
+        memberBytes -= ClassicMessages.sizeBytes(session.member);
     }
 
     /** Holds a request. A member has at most one, so an earlier request ends. */
     private static void hold(Session session, long requestId, long nowMillis, ClassicOutput out) {
-        release(session, new ClassicReply.Status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
+        release(session, ClassicMessages.status(ClassicError.REBALANCE_IN_PROGRESS), nowMillis, out);
         session.heldRequest = requestId;
     }
 

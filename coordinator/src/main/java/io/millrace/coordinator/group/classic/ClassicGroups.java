@@ -6,7 +6,7 @@ import io.millrace.coordinator.classic.ClassicCommand.Identity;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicMember;
-import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import java.util.ArrayList;
@@ -106,57 +106,72 @@ public final class ClassicGroups {
         Entry entry = groups.get(name);
         ClassicGroup group = entry != null
                 ? entry.group()
-                : new ClassicGroup(name, ClassicGroupMetadata.empty(lastGeneration), initialDelayMillis, nowMillis);
-        if (command instanceof ClassicCommand.Heartbeat heartbeat) {
-            ClassicError error = group.heartbeat(heartbeat.sender(), heartbeat.generation(), nowMillis);
-            out.respond(requestId, new ClassicReply.Status(error));
-            return; // a heartbeat only postpones a deadline, so the schedule remains valid
-        } else if (command instanceof ClassicCommand.Join join) {
-            ClassicError error = admit(name, group, join, nowMillis);
-            if (error == ClassicError.NONE) {
-                group.join(requestId, join, nowMillis, out);
-            } else {
-                out.respond(requestId, new ClassicReply.Status(error));
+                : new ClassicGroup(
+                        name,
+                        ClassicGroupMetadata.newBuilder()
+                                .setGeneration(lastGeneration)
+                                .build(),
+                        initialDelayMillis,
+                        nowMillis);
+        switch (command.getTypeCase()) {
+            case HEARTBEAT -> {
+                ClassicCommand.Heartbeat heartbeat = command.getHeartbeat();
+                ClassicError error = group.heartbeat(heartbeat.getSender(), heartbeat.getGeneration(), nowMillis);
+                out.respond(requestId, ClassicMessages.status(error));
+                return; // a heartbeat only postpones a deadline, so the schedule remains valid
             }
-        } else if (command instanceof ClassicCommand.Sync sync) {
-            long bytesMax =
-                    Math.min(GROUP_ASSIGNMENT_BYTES_MAX, entry == null ? 0 : totalBytes.available(entry.owner()));
-            group.sync(requestId, sync, bytesMax, nowMillis, out);
-        } else if (command instanceof ClassicCommand.Leave leave) {
-            List<ClassicError> errors = new ArrayList<>(group.leave(leave.members(), nowMillis, out));
-            for (int i = 0; i < errors.size(); i++) {
-                if (offeredIds.remove(new OfferedId(name, leave.members().get(i).memberId())) != null) {
-                    errors.set(i, ClassicError.NONE);
+            case JOIN -> {
+                ClassicError error = admit(name, group, command.getJoin(), nowMillis);
+                if (error == ClassicError.NONE) {
+                    group.join(requestId, command.getJoin(), nowMillis, out);
+                } else {
+                    out.respond(requestId, ClassicMessages.status(error));
                 }
             }
-            out.respond(requestId, new ClassicReply.Left(errors));
+            case SYNC -> {
+                long bytesMax =
+                        Math.min(GROUP_ASSIGNMENT_BYTES_MAX, entry == null ? 0 : totalBytes.available(entry.owner()));
+                group.sync(requestId, command.getSync(), bytesMax, nowMillis, out);
+            }
+            case LEAVE -> {
+                List<Identity> leaving = command.getLeave().getMembersList();
+                List<ClassicError> errors = new ArrayList<>(group.leave(leaving, nowMillis, out));
+                for (int i = 0; i < errors.size(); i++) {
+                    if (offeredIds.remove(new OfferedId(name, leaving.get(i).getMemberId())) != null) {
+                        errors.set(i, ClassicError.NONE);
+                    }
+                }
+                out.respond(requestId, ClassicMessages.left(errors));
+            }
+            case TYPE_NOT_SET -> throw new IllegalArgumentException("the command has no type");
         }
         group.flush(out);
         track(name, group);
     }
 
     private ClassicError admit(String name, ClassicGroup group, ClassicCommand.Join join, long nowMillis) {
-        ClassicMember member = join.member();
-        OfferedId id = new OfferedId(name, member.id());
-        boolean wasOffered = !member.isStatic() && nowMillis < offeredIds.getOrDefault(id, Long.MIN_VALUE);
-        if (join.idSource() == IdSource.CLIENT && !wasOffered) {
-            ClassicError error = group.checkMember(new Identity(member.id(), member.instanceId()));
+        ClassicMember member = join.getMember();
+        OfferedId id = new OfferedId(name, member.getId());
+        boolean wasOffered =
+                !ClassicMessages.isStatic(member) && nowMillis < offeredIds.getOrDefault(id, Long.MIN_VALUE);
+        if (join.getIdSource() == IdSource.CLIENT && !wasOffered) {
+            ClassicError error = group.checkMember(ClassicMessages.identity(member.getId(), member.getInstanceId()));
             if (error != ClassicError.NONE) {
                 return error;
             }
         }
         ClassicMember before = group.predecessor(member);
-        long growth = member.sizeBytes() - (before == null ? 0 : before.sizeBytes());
-        if (before != null && !before.instanceId().equals(member.instanceId())) {
+        long growth = ClassicMessages.sizeBytes(member) - (before == null ? 0 : ClassicMessages.sizeBytes(before));
+        if (before != null && !before.getInstanceId().equals(member.getInstanceId())) {
             return ClassicError.FENCED_INSTANCE_ID;
         } else if (!group.supports(join)) {
             return ClassicError.INCONSISTENT_GROUP_PROTOCOL;
         } else if ((before == null && group.size() >= membersMax)
                 || group.memberBytes() + growth > GROUP_METADATA_BYTES_MAX
-                || growth > totalBytes.available(group.owners().findFirst().orElse(member.owner()))) {
+                || growth > totalBytes.available(group.owners().findFirst().orElse(ClassicMessages.ownerOf(member)))) {
             return ClassicError.GROUP_MAX_SIZE_REACHED;
-        } else if (join.idSource() == IdSource.OFFERED && !member.isStatic() && before == null) {
-            offeredIds.put(id, nowMillis + member.sessionTimeoutMillis());
+        } else if (join.getIdSource() == IdSource.OFFERED && !ClassicMessages.isStatic(member) && before == null) {
+            offeredIds.put(id, nowMillis + member.getSessionTimeoutMillis());
             if (offeredIds.size() > OFFERED_IDS_MAX) {
                 offeredIds.remove(offeredIds.keySet().iterator().next());
             }

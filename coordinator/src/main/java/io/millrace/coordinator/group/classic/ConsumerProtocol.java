@@ -1,6 +1,6 @@
 package io.millrace.coordinator.group.classic;
 
-import io.millrace.protocol.Bytes;
+import com.google.protobuf.ByteString;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -25,17 +25,17 @@ public final class ConsumerProtocol {
     private ConsumerProtocol() {}
 
     /** Returns the topics of a subscription, or empty if it is malformed. */
-    public static Optional<List<String>> subscription(Bytes metadata) {
+    public static Optional<List<String>> subscription(ByteString metadata) {
         return read(metadata, in -> array(in, ConsumerProtocol::string));
     }
 
     /** Returns the partitions of an assignment, or empty if it is malformed. */
-    public static Optional<List<AssignedTopic>> assignment(Bytes assignment) {
+    public static Optional<List<AssignedTopic>> assignment(ByteString assignment) {
         return read(assignment, ConsumerProtocol::partitions);
     }
 
     /** Returns the partitions that a subscription reports as owned, or empty if it has version 0 or is malformed. */
-    public static Optional<List<AssignedTopic>> owned(Bytes metadata) {
+    public static Optional<List<AssignedTopic>> owned(ByteString metadata) {
         return read(metadata, in -> {
             array(in, ConsumerProtocol::string);
             int userDataBytes = Math.max(0, in.getInt());
@@ -43,7 +43,7 @@ public final class ConsumerProtocol {
         });
     }
 
-    public static boolean hasUserData(Bytes assignment) {
+    public static boolean hasUserData(ByteString assignment) {
         return read(assignment, in -> {
                     partitions(in);
                     return in.getInt() > 0;
@@ -52,26 +52,26 @@ public final class ConsumerProtocol {
     }
 
     /** Removes partitions from an assignment, and keeps its other fields. A malformed assignment becomes empty. */
-    public static Bytes without(Bytes assignment, BiPredicate<String, Integer> removed) {
+    public static ByteString without(ByteString assignment, BiPredicate<String, Integer> removed) {
         return read(assignment, in -> {
                     List<AssignedTopic> topics = partitions(in);
                     topics.forEach(one -> one.partitions().removeIf(number -> removed.test(one.topic(), number)));
                     topics.removeIf(one -> one.partitions().isEmpty());
                     byte[] kept = writeAssignment(topics).toByteArray();
-                    return Bytes.wrap(ByteBuffer.allocate(kept.length + in.remaining())
-                            .putShort(in.getShort(assignment.unsafeOffset()))
+                    return ByteString.copyFrom(ByteBuffer.allocate(kept.length + in.remaining())
+                            .putShort(in.getShort(0))
                             .put(kept, Short.BYTES, kept.length - Short.BYTES - Integer.BYTES)
                             .put(in)
                             .flip());
                 })
-                .orElse(Bytes.EMPTY);
+                .orElse(ByteString.EMPTY);
     }
 
     private static List<AssignedTopic> partitions(ByteBuffer buffer) {
         return array(buffer, in -> new AssignedTopic(string(in), array(in, ByteBuffer::getInt)));
     }
 
-    public static Bytes writeSubscription(Collection<String> topics) {
+    public static ByteString writeSubscription(Collection<String> topics) {
         return write(
                 topics.stream()
                         .map(topic -> new AssignedTopic(topic, List.of()))
@@ -79,12 +79,12 @@ public final class ConsumerProtocol {
                 false);
     }
 
-    public static Bytes writeAssignment(List<AssignedTopic> topics) {
+    public static ByteString writeAssignment(List<AssignedTopic> topics) {
         return write(topics, true);
     }
 
     /** Writes version 0 without user data. Topic names are ASCII. */
-    private static Bytes write(List<AssignedTopic> topics, boolean withPartitions) {
+    private static ByteString write(List<AssignedTopic> topics, boolean withPartitions) {
         int bytesMax = 10
                 + topics.stream()
                         .mapToInt(one ->
@@ -98,11 +98,11 @@ public final class ConsumerProtocol {
                 one.partitions().forEach(out::putInt);
             }
         }
-        return Bytes.wrap(out.putInt(-1).flip());
+        return ByteString.copyFrom(out.putInt(-1).flip());
     }
 
-    private static <T> Optional<T> read(Bytes bytes, Function<ByteBuffer, T> fields) {
-        ByteBuffer in = ByteBuffer.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
+    private static <T> Optional<T> read(ByteString bytes, Function<ByteBuffer, T> fields) {
+        ByteBuffer in = bytes.asReadOnlyByteBuffer().slice();
         try {
             in.getShort(); // the version
             return Optional.of(fields.apply(in));

@@ -1,14 +1,18 @@
 package io.millrace.coordinator.group.state;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.group.classic.ClassicGroups;
 import io.millrace.coordinator.group.classic.ClassicOutput;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.HashSet;
 import java.util.List;
@@ -51,16 +55,15 @@ final class ClassicMembership {
         groups.rebalance(group, decision.nowMillis, new Output(decision, 0));
     }
 
-    GroupReply handle(GroupCommand.Classic request, DecisionBuilder decision) {
-        String name = request.group();
+    GroupReply handle(String name, ClassicCommand command, DecisionBuilder decision) {
         Optional<ConsumerGroup> group = table.group(name);
-        ClassicCommand command = request.command();
-        if (command instanceof ClassicCommand.Join join) {
-            command = new ClassicCommand.Join(
-                    join.member().ownedBy(decision.caller),
-                    join.idSource(),
-                    join.protocolType(),
-                    join.canSkipAssignment());
+        if (command.hasJoin()) {
+            ClassicCommand.Builder owned = command.toBuilder();
+            owned.getJoinBuilder()
+                    .getMemberBuilder()
+                    .setOwner(decision.caller.principal())
+                    .setOwnerExempt(decision.caller.exempt());
+            command = owned.build();
         }
         // Generations continue the group's epochs, so that no number is used twice if the group switches protocols.
         int lastGeneration = group.map(ConsumerGroup::epoch).orElse(0L).intValue();
@@ -73,14 +76,13 @@ final class ClassicMembership {
         return status(ClassicError.REBALANCE_IN_PROGRESS);
     }
 
-    ClassicError checkCommit(GroupCommand.KafkaCommit request, long nowMillis) {
-        GroupCommand.Commit commit = request.commit();
-        ClassicCommand.Identity sender = new ClassicCommand.Identity(commit.memberId(), request.instanceId());
-        return groups.checkCommit(commit.group(), sender, (int) commit.epoch(), nowMillis);
+    ClassicError checkCommit(GroupCommand.Commit commit, String instanceId, long nowMillis) {
+        ClassicCommand.Identity sender = ClassicMessages.identity(commit.getMemberId(), instanceId);
+        return groups.checkCommit(commit.getGroup(), sender, (int) commit.getEpoch(), nowMillis);
     }
 
     static GroupReply status(ClassicError error) {
-        return new GroupReply.Classic(new ClassicReply.Status(error));
+        return GroupMessages.classicReply(ClassicMessages.status(error));
     }
 
     int memberCount(String group) {
@@ -95,8 +97,8 @@ final class ClassicMembership {
     /** Returns the topics that the members subscribe to, or empty if a subscription is not a consumer's. */
     static Optional<Set<String>> subscribedTopics(ClassicGroupMetadata group) {
         Set<String> topics = new HashSet<>();
-        for (ClassicMember member : group.members()) {
-            Optional<List<String>> subscription = subscription(group.protocolType(), member);
+        for (ClassicMember member : group.getMembersList()) {
+            Optional<List<String>> subscription = subscription(group.getProtocolType(), member);
             if (subscription.isEmpty()) {
                 return Optional.empty();
             }
@@ -108,52 +110,55 @@ final class ClassicMembership {
     /** Returns the topics by member id. */
     static Map<String, Set<String>> subscriptions(ClassicGroupMetadata group) {
         Map<String, Set<String>> topics = new TreeMap<>();
-        group.members()
+        group.getMembersList()
                 .forEach(member -> topics.put(
-                        member.id(),
-                        new HashSet<>(subscription(group.protocolType(), member).orElse(List.of()))));
+                        member.getId(),
+                        new HashSet<>(
+                                subscription(group.getProtocolType(), member).orElse(List.of()))));
         return topics;
     }
 
     static Optional<List<String>> subscription(String protocolType, ClassicMember member) {
-        return member.protocols().stream()
+        return member.getProtocolsList().stream()
                 .findFirst()
                 .filter(first -> protocolType.equals(ConsumerProtocol.PROTOCOL_TYPE))
-                .flatMap(first -> ConsumerProtocol.subscription(first.metadata()));
+                .flatMap(first -> ConsumerProtocol.subscription(first.getMetadata()));
     }
 
     private static boolean isConsumer(ClassicGroupMetadata group) {
-        return group.protocolType().equals(ConsumerProtocol.PROTOCOL_TYPE);
+        return group.getProtocolType().equals(ConsumerProtocol.PROTOCOL_TYPE);
     }
 
     /** Presents classic members in the form of native ones. Only topics and partitions that exist are included. */
     static SortedMap<String, Member> asNativeMembers(ClassicGroupMetadata group, TopicsSnapshot topics) {
         SortedMap<String, Member> members = new TreeMap<>();
         Set<PartitionKey> assigned = new HashSet<>();
-        for (ClassicMember member : group.members()) {
+        for (ClassicMember member : group.getMembersList()) {
             TreeSet<String> subscribed =
-                    new TreeSet<>(subscription(group.protocolType(), member).orElse(List.of()));
+                    new TreeSet<>(subscription(group.getProtocolType(), member).orElse(List.of()));
             subscribed.removeIf(topic -> topics.named(topic).isEmpty());
             SortedMap<PartitionKey, Long> owned = new TreeMap<>();
-            Bytes assignment = isConsumer(group) ? group.assignment(member.id()) : Bytes.EMPTY;
+            ByteString assignment = isConsumer(group) ? member.getAssignment() : ByteString.EMPTY;
             partitions(ConsumerProtocol.assignment(assignment).orElse(List.of()), topics)
                     .filter(assigned::add)
-                    .forEach(partition -> owned.put(partition, (long) group.generation()));
+                    .forEach(partition -> owned.put(partition, (long) group.getGeneration()));
             MemberSettings settings = new MemberSettings(
                     subscribed,
                     "",
-                    member.instanceId(),
+                    member.getInstanceId(),
                     "",
-                    member.protocols().get(0).name(),
-                    member.sessionTimeoutMillis(),
-                    member.rebalanceTimeoutMillis(),
+                    member.getProtocolsList().get(0).getName(),
+                    member.getSessionTimeoutMillis(),
+                    member.getRebalanceTimeoutMillis(),
                     Optional.empty());
-            var client = new Member.KafkaConsumer(
-                    member.clientId(), member.clientHost().replace("/", ""), 0);
+            var client = StoredKafkaConsumer.newBuilder()
+                    .setClientId(member.getClientId())
+                    .setClientHost(member.getClientHost().replace("/", ""))
+                    .build();
             members.put(
-                    member.id(),
-                    Member.joining(settings, group.generation(), Optional.of(client))
-                            .withOwned(owned, new TreeMap<>(), group.generation()));
+                    member.getId(),
+                    Member.joining(settings, group.getGeneration(), Optional.of(client))
+                            .withOwned(owned, new TreeMap<>(), group.getGeneration()));
         }
         return members;
     }
@@ -179,16 +184,16 @@ final class ClassicMembership {
         @Override
         public void store(String group, ClassicGroupMetadata metadata) {
             long epoch = table.group(group).map(ConsumerGroup::epoch).orElse(0L); // ahead in a mixed group
-            decision.emit(new CoordinatorRecord.GroupRecord(group, Math.max(epoch, metadata.generation()), 0));
+            decision.emit(new CoordinatorRecord.GroupRecord(group, Math.max(epoch, metadata.getGeneration()), 0));
             decision.emit(new CoordinatorRecord.ClassicRecord(group, metadata));
         }
 
         @Override
         public void respond(long requestId, ClassicReply response) {
             if (requestId == currentRequestId) {
-                reply = new GroupReply.Classic(response);
+                reply = GroupMessages.classicReply(response);
             } else {
-                decision.complete(new WaitKey(requestId), new GroupReply.Classic(response));
+                decision.complete(new WaitKey(requestId), GroupMessages.classicReply(response));
             }
         }
     }

@@ -1,8 +1,10 @@
 package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
+import io.millrace.coordinator.format.StoredConsumerTimeouts;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.GroupState;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -15,6 +17,12 @@ import java.util.TreeMap;
 
 /** The state of one consumer group, built from its coordinator records. */
 public final class ConsumerGroup {
+    /** The name of Kafka's consumer protocol (KIP-848) in descriptions. */
+    public static final String CONSUMER_PROTOCOL = "consumer";
+
+    /** The name of the Millrace group protocol in descriptions. The value is part of the public API. */
+    private static final String MILLRACE_PROTOCOL = "native";
+
     static final String CLASSIC_PREFIX = "classic/";
 
     /** The member id that stands for the principal that created the group. */
@@ -24,7 +32,7 @@ public final class ConsumerGroup {
     private long epoch;
     private long emptyMillis;
     private boolean damaged;
-    private ConsumerTimeouts timeouts = ConsumerTimeouts.NONE;
+    private StoredConsumerTimeouts timeouts = StoredConsumerTimeouts.getDefaultInstance();
     private Optional<ClassicGroupMetadata> classic = Optional.empty();
     private final SortedMap<String, Member> members = new TreeMap<>();
     private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
@@ -76,7 +84,7 @@ public final class ConsumerGroup {
     }
 
     private void discardUnusedClassicState() {
-        classic = classic.filter(metadata -> !metadata.members().isEmpty());
+        classic = classic.filter(metadata -> !metadata.getMembersList().isEmpty());
     }
 
     /** Returns the records that recreate this group from scratch. */
@@ -86,7 +94,7 @@ public final class ConsumerGroup {
         if (damaged) {
             records.add(new CoordinatorRecord.GroupDamaged(name));
         }
-        if (!timeouts.equals(ConsumerTimeouts.NONE)) {
+        if (!timeouts.equals(StoredConsumerTimeouts.getDefaultInstance())) {
             records.add(new CoordinatorRecord.TimeoutsRecord(name, timeouts));
         }
         principals.forEach((id, owner) -> records.add(new CoordinatorRecord.OwnerRecord(name, id, owner)));
@@ -118,7 +126,7 @@ public final class ConsumerGroup {
         return offset == null ? 0 : offset.heapBytes();
     }
 
-    ConsumerTimeouts timeouts() {
+    StoredConsumerTimeouts timeouts() {
         return timeouts;
     }
 
@@ -137,17 +145,17 @@ public final class ConsumerGroup {
     }
 
     boolean hasClassicMembers() {
-        return classic.isPresent() && !classic.get().members().isEmpty();
+        return classic.isPresent() && !classic.get().getMembersList().isEmpty();
     }
 
     /** Returns the name of the protocol that the members use, or an empty string if there are no members. */
     String protocol() {
         if (hasClassicMembers() && members.isEmpty()) {
-            return CLASSIC_PREFIX + classic.orElseThrow().protocolType();
+            return CLASSIC_PREFIX + classic.orElseThrow().getProtocolType();
         }
         return members.values().stream()
                 .findFirst()
-                .map(member -> member.isKafkaConsumer() ? "consumer" : "native")
+                .map(member -> member.isKafkaConsumer() ? CONSUMER_PROTOCOL : MILLRACE_PROTOCOL)
                 .orElse("");
     }
 
@@ -177,17 +185,17 @@ public final class ConsumerGroup {
         return owners;
     }
 
-    public GroupReply.State state() {
+    public GroupState state() {
         if (isEmpty()) {
-            return GroupReply.State.EMPTY;
-        } else if (classic.isPresent() && classic.get().phase() != ClassicGroupMetadata.Phase.STABLE) {
-            return GroupReply.State.REBALANCING;
+            return GroupState.GROUP_STATE_EMPTY;
+        } else if (classic.isPresent() && classic.get().getPhase() != ClassicGroupMetadata.Phase.STABLE) {
+            return GroupState.GROUP_STATE_REBALANCING;
         }
         boolean stable = members.values().stream()
                 .allMatch(member -> member.revoking().isEmpty()
                         && (member.temporarilyLeft()
                                 || member.ownedSince().keySet().equals(member.target())));
-        return stable ? GroupReply.State.STABLE : GroupReply.State.REBALANCING;
+        return stable ? GroupState.GROUP_STATE_STABLE : GroupState.GROUP_STATE_REBALANCING;
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
+import io.millrace.coordinator.format.StoredConsumerTimeouts;
 import io.millrace.node.capacity.Owner;
 import io.millrace.protocol.PartitionKey;
 
@@ -51,7 +52,7 @@ public sealed interface CoordinatorRecord {
     /** The state of Kafka's classic protocol. If it has no members, any other member discards it. */
     record ClassicRecord(String group, ClassicGroupMetadata metadata) implements CoordinatorRecord {}
 
-    record TimeoutsRecord(String group, ConsumerTimeouts overrides) implements CoordinatorRecord {}
+    record TimeoutsRecord(String group, StoredConsumerTimeouts overrides) implements CoordinatorRecord {}
 
     record OffsetRecord(String group, PartitionKey partition, OffsetAndMetadata committed)
             implements CoordinatorRecord {}

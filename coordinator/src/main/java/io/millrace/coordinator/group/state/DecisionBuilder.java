@@ -1,5 +1,6 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
 import io.millrace.node.capacity.Owner;

@@ -2,6 +2,9 @@ package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
+import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
+import io.millrace.coordinator.format.GroupCommand;
 import io.millrace.coordinator.group.classic.ClassicGroups;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.error.ApiError;
@@ -33,37 +36,46 @@ final class GroupAdmission {
 
     /** Returns why the caller may not send the command, or empty if it may. */
     Optional<ApiError> check(GroupCommand command, Owner caller) {
-        ConsumerGroup group = table.group(command.group()).orElseGet(() -> new ConsumerGroup(command.group()));
-        if (command instanceof GroupCommand.Heartbeat it) {
-            Identity sender = new Identity(
-                    it.memberId(), it.settings().map(MemberSettings::instanceId).orElse(""));
-            return checkHeartbeat(group, sender, it.epoch() == 0, it.settings().map(MemberSettings::topics), caller)
-                    .or(() ->
-                            it.settings().flatMap(settings -> checkPattern(group, sender, settings.pattern(), caller)));
-        } else if (command instanceof GroupCommand.ConsumerHeartbeat it) {
-            Identity sender = new Identity(it.memberId(), it.changes().instanceId());
-            return checkHeartbeat(group, sender, it.epoch() == 0, it.changes().topics(), caller)
-                    .or(() -> it.changes().pattern().flatMap(pattern -> checkPattern(group, sender, pattern, caller)));
-        } else if (command instanceof GroupCommand.Configure it) {
-            return checkCreation(group, !it.validateOnly(), caller);
-        } else if (command instanceof GroupCommand.Leave it) {
-            return checkMember(group, it.memberId(), caller);
-        } else if (command instanceof GroupCommand.Classic it) {
-            return checkClassic(group, it.command(), caller);
-        } else if (command instanceof GroupCommand.Commit it) {
-            return checkMember(group, it.memberId(), caller).or(() -> checkOffsets(group, it, true, caller));
-        } else if (command instanceof GroupCommand.KafkaCommit it) {
-            return check(it.commit(), caller);
-        } else if (command instanceof GroupCommand.TransactionalCommit it) {
-            return checkProducer(group, it.commit().memberId(), it.forAnyMember() ? Owner.NONE : caller)
-                    .or(() -> checkOffsets(group, it.commit(), false, caller));
-        }
-        return Optional.empty();
+        String name = GroupMessages.groupOf(command);
+        ConsumerGroup group = table.group(name).orElseGet(() -> new ConsumerGroup(name));
+        return switch (command.getTypeCase()) {
+            case HEARTBEAT -> {
+                GroupCommand.Heartbeat it = command.getHeartbeat();
+                Identity sender = ClassicMessages.identity(
+                        it.getMemberId(), it.getSettings().getInstanceId());
+                var topics = MemberSettings.requestedBy(it).map(MemberSettings::topics);
+                yield checkHeartbeat(group, sender, it.getEpoch() == 0, topics, caller)
+                        .or(() -> checkPattern(group, sender, it.getSettings().getPattern(), caller));
+            }
+            case CONSUMER_HEARTBEAT -> {
+                GroupCommand.ConsumerHeartbeat it = command.getConsumerHeartbeat();
+                Identity sender = ClassicMessages.identity(it.getMemberId(), it.getInstanceId());
+                yield checkHeartbeat(group, sender, it.getEpoch() == 0, KafkaConsumerMembership.newTopics(it), caller)
+                        .or(() -> checkPattern(group, sender, it.getPattern(), caller));
+            }
+            case CONFIGURE -> checkCreation(group, !command.getConfigure().getValidateOnly(), caller);
+            case LEAVE -> checkMember(group, command.getLeave().getMemberId(), caller);
+            case CLASSIC -> checkClassic(group, command.getClassic().getCommand(), caller);
+            case COMMIT -> checkCommit(group, command.getCommit(), caller);
+            case KAFKA_COMMIT -> checkCommit(group, command.getKafkaCommit().getCommit(), caller);
+            case TRANSACTIONAL_COMMIT -> {
+                GroupCommand.TransactionalCommit it = command.getTransactionalCommit();
+                yield checkProducer(group, it.getCommit().getMemberId(), it.getForAnyMember() ? Owner.NONE : caller)
+                        .or(() -> checkOffsets(group, it.getCommit(), false, caller));
+            }
+            case END_TRANSACTION, DELETE_OFFSETS, DELETE, TYPE_NOT_SET -> Optional.empty();
+            case FETCH_OFFSETS, DESCRIBE, DESCRIBE_CLASSIC, LIST_GROUPS, LIST_PENDING, LIST_POSITIONS ->
+                Optional.empty();
+        };
+    }
+
+    private Optional<ApiError> checkCommit(ConsumerGroup group, GroupCommand.Commit commit, Owner caller) {
+        return checkMember(group, commit.getMemberId(), caller).or(() -> checkOffsets(group, commit, true, caller));
     }
 
     private Optional<ApiError> checkMember(ConsumerGroup group, String memberId, Owner caller) {
         boolean foreign = !group.principalOf(memberId).admits(caller)
-                || classic.isForeign(group.name(), new Identity(memberId, ""), caller);
+                || classic.isForeign(group.name(), ClassicMessages.identity(memberId, ""), caller);
         return foreign && !memberId.isEmpty() ? unknown(group, memberId) : Optional.empty();
     }
 
@@ -79,27 +91,27 @@ final class GroupAdmission {
 
     private Optional<ApiError> checkHeartbeat(
             ConsumerGroup group, Identity sender, boolean joins, Optional<SortedSet<String>> topics, Owner caller) {
-        if (joins && !sender.instanceId().isEmpty()) {
+        if (joins && !sender.getInstanceId().isEmpty()) {
             Optional<String> holder =
-                    members.instance(group.name(), sender.instanceId()).map(Map.Entry::getKey);
+                    members.instance(group.name(), sender.getInstanceId()).map(Map.Entry::getKey);
             if (holder.isPresent() && !group.principalOf(holder.get()).admits(caller)) {
-                return Optional.of(new ApiError.InstanceIdInUse(group.name(), sender.instanceId(), holder.get()));
+                return Optional.of(new ApiError.InstanceIdInUse(group.name(), sender.getInstanceId(), holder.get()));
             }
         }
         long growth = !joins && topics.isEmpty()
                 ? 0
                 : Member.heapBytes(topics.orElseGet(TreeSet::new))
-                        - group.member(sender.memberId())
+                        - group.member(sender.getMemberId())
                                 .map(it -> Member.heapBytes(it.settings().topics()))
                                 .orElse(0L);
-        return checkMember(group, sender.memberId(), caller)
+        return checkMember(group, sender.getMemberId(), caller)
                 .or(() -> checkCreation(group, joins, caller))
                 .or(() -> table.bytes.check(caller, growth));
     }
 
     /** Admits an invalid pattern, which {@link GroupMembership} rejects. */
     private Optional<ApiError> checkPattern(ConsumerGroup group, Identity sender, String pattern, Owner caller) {
-        Owner owner = group.member(sender.memberId()).isPresent() ? group.principalOf(sender.memberId()) : caller;
+        Owner owner = group.member(sender.getMemberId()).isPresent() ? group.principalOf(sender.getMemberId()) : caller;
         boolean free = pattern.isEmpty()
                 || group.patternUses.containsKey(GroupTable.patternKey(owner, pattern))
                 || SubscriptionPatterns.validate(pattern).isPresent();
@@ -107,32 +119,33 @@ final class GroupAdmission {
     }
 
     private Optional<ApiError> checkClassic(ConsumerGroup group, ClassicCommand command, Owner caller) {
-        List<Identity> named;
-        if (command instanceof ClassicCommand.Join it) {
-            named = List.of(new Identity(it.member().id(), it.member().instanceId()));
-        } else if (command instanceof ClassicCommand.Sync it) {
-            named = List.of(it.sender());
-        } else if (command instanceof ClassicCommand.Heartbeat it) {
-            named = List.of(it.sender());
-        } else {
-            named = ((ClassicCommand.Leave) command).members();
-        }
+        ClassicMember joining = command.getJoin().getMember();
+        List<Identity> named =
+                switch (command.getTypeCase()) {
+                    case JOIN -> List.of(ClassicMessages.identity(joining.getId(), joining.getInstanceId()));
+                    case SYNC -> List.of(command.getSync().getSender());
+                    case HEARTBEAT -> List.of(command.getHeartbeat().getSender());
+                    case LEAVE -> command.getLeave().getMembersList();
+                    case TYPE_NOT_SET -> List.of();
+                };
         // After UNKNOWN_MEMBER_ID, a client with another principal's instance id would join again in a busy loop.
         return named.stream().anyMatch(identity -> classic.isForeign(group.name(), identity, caller))
                 ? Optional.of(
                         new ApiError.NotAuthorized(Operation.READ.name(), Resource.Type.GROUP.name(), group.name()))
-                : checkCreation(group, command instanceof ClassicCommand.Join, caller);
+                : checkCreation(group, command.hasJoin(), caller);
     }
 
     /** @param replaces whether the offsets replace the committed ones at once, unlike those of a transaction */
     private Optional<ApiError> checkOffsets(
             ConsumerGroup group, GroupCommand.Commit commit, boolean replaces, Owner caller) {
-        long growth = commit.offsets().stream()
-                .mapToLong(it ->
-                        Math.max(0, it.committed().heapBytes() - (replaces ? group.offsetBytes(it.partition()) : 0)))
+        long growth = commit.getOffsetsList().stream()
+                .mapToLong(it -> Math.max(
+                        0,
+                        OffsetAndMetadata.of(it.getStored()).heapBytes()
+                                - (replaces ? group.offsetBytes(GroupMessages.partitionOf(it.getStored())) : 0)))
                 .sum();
         Owner creator = group.principalOf(ConsumerGroup.CREATOR);
-        return checkCreation(group, commit.memberId().isEmpty() || commit.epoch() < 0, caller)
+        return checkCreation(group, commit.getMemberId().isEmpty() || commit.getEpoch() < 0, caller)
                 .or(() -> table.bytes.check(creator.exempt() ? caller : creator, growth));
     }
 

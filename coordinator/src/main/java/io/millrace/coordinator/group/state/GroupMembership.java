@@ -1,8 +1,12 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.HeartbeatResponse;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -101,11 +105,11 @@ final class GroupMembership {
     /** Handles a heartbeat. If nothing has changed, the response waits for the member's next epoch. */
     GroupReply heartbeat(GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
         GroupReply reply = joinOrRenew(heartbeat, decision);
-        if (reply instanceof GroupReply.Assigned assigned) { // a stale heartbeat does not affect the deferred one
-            SessionTracker.Key key = new SessionTracker.Key(heartbeat.group(), heartbeat.memberId());
+        if (reply.hasAssigned()) { // a stale heartbeat does not affect the deferred one
+            SessionTracker.Key key = new SessionTracker.Key(heartbeat.getGroup(), heartbeat.getMemberId());
             decision.complete(key, reply);
-            if (assigned.memberEpoch() == heartbeat.epoch()) {
-                decision.defer(key, assigned.heartbeatIntervalMillis());
+            if (reply.getAssigned().getMemberEpoch() == heartbeat.getEpoch()) {
+                decision.defer(key, reply.getAssigned().getHeartbeatIntervalMillis());
             }
         }
         return reply;
@@ -116,38 +120,38 @@ final class GroupMembership {
     }
 
     private GroupReply joinOrRenew(GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
-        SessionTracker.Key key = new SessionTracker.Key(heartbeat.group(), heartbeat.memberId());
-        Optional<ConsumerGroup> group = table.group(heartbeat.group());
-        Optional<Member> found = group.flatMap(known -> known.member(heartbeat.memberId()));
-        Optional<ApiError> conflict = heartbeat.epoch() == 0 ? checkProtocol(key.group(), false) : Optional.empty();
+        SessionTracker.Key key = new SessionTracker.Key(heartbeat.getGroup(), heartbeat.getMemberId());
+        Optional<ConsumerGroup> group = table.group(heartbeat.getGroup());
+        Optional<Member> found = group.flatMap(known -> known.member(heartbeat.getMemberId()));
+        Optional<ApiError> conflict = heartbeat.getEpoch() == 0 ? checkProtocol(key.group(), false) : Optional.empty();
         if (conflict.isPresent()) {
-            return error(conflict.get());
-        } else if (found.isEmpty() && heartbeat.epoch() == 0) {
+            return GroupMessages.rejected(conflict.get());
+        } else if (found.isEmpty() && heartbeat.getEpoch() == 0) {
             return join(heartbeat, decision);
         } else if (found.isEmpty()
                 || found.get().temporarilyLeft()
                 || found.get().isKafkaConsumer()) {
-            return error(new ApiError.UnknownMember(key.group(), key.memberId()));
+            return GroupMessages.rejected(new ApiError.UnknownMember(key.group(), key.memberId()));
         }
         Member member = found.get();
-        boolean isRejoin = heartbeat.epoch() == 0;
-        if (heartbeat.epoch() > member.epoch()) {
-            return error(epochAheadError(key.memberId(), heartbeat.epoch(), member));
-        } else if (!isRejoin && heartbeat.epoch() < sessions.seenEpoch(key)) {
-            return error(
-                    new ApiError.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.epoch(), member.epoch()));
+        boolean isRejoin = heartbeat.getEpoch() == 0;
+        if (heartbeat.getEpoch() > member.epoch()) {
+            return GroupMessages.rejected(epochAheadError(key.memberId(), heartbeat.getEpoch(), member));
+        } else if (!isRejoin && heartbeat.getEpoch() < sessions.seenEpoch(key)) {
+            return GroupMessages.rejected(
+                    new ApiError.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.getEpoch(), member.epoch()));
         }
-        MemberSettings membership = heartbeat
-                .settings()
+        Optional<MemberSettings> requested = MemberSettings.requestedBy(heartbeat);
+        MemberSettings membership = requested
                 .map(changed -> changed.withTimeoutsNotBelow(member.settings()))
                 .orElse(member.settings());
-        Optional<ApiError> problem = heartbeat.settings().flatMap(changed -> validate(changed, member.settings()));
+        Optional<ApiError> problem = requested.flatMap(changed -> validate(changed, member.settings()));
         if (problem.isPresent()) {
-            return error(problem.get());
+            return GroupMessages.rejected(problem.get());
         }
         sessions.renew(key, decision.nowMillis + membership.sessionTimeoutMillis());
-        sessions.observeEpoch(key, heartbeat.epoch());
-        if (heartbeat.epoch() == member.epoch()) {
+        sessions.observeEpoch(key, heartbeat.getEpoch());
+        if (heartbeat.getEpoch() == member.epoch()) {
             sessions.acknowledgeRevocation(key, decision.nowMillis + membership.rebalanceTimeoutMillis());
         }
         boolean changed = !isRejoin && !membership.equals(member.settings());
@@ -174,16 +178,20 @@ final class GroupMembership {
     }
 
     private GroupReply join(GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
-        if (heartbeat.settings().isEmpty()) {
-            return error(new ApiError.InvalidRequest("subscription", "is required when joining"));
+        if (!heartbeat.hasSettings()) {
+            return GroupMessages.rejected(new ApiError.InvalidRequest("subscription", "is required when joining"));
         }
         Optional<ApiError> problem = add(
-                heartbeat.group(), heartbeat.memberId(), heartbeat.settings().get(), Optional.empty(), decision);
+                heartbeat.getGroup(),
+                heartbeat.getMemberId(),
+                MemberSettings.of(heartbeat.getSettings()),
+                Optional.empty(),
+                decision);
         if (problem.isPresent()) {
-            return error(problem.get());
+            return GroupMessages.rejected(problem.get());
         }
-        reconcile(table.group(heartbeat.group()).orElseThrow(), decision);
-        return assigned(heartbeat.group(), heartbeat.memberId());
+        reconcile(table.group(heartbeat.getGroup()).orElseThrow(), decision);
+        return assigned(heartbeat.getGroup(), heartbeat.getMemberId());
     }
 
     /** Returns an error if the group's members use a protocol that cannot be mixed with the new member's. */
@@ -195,7 +203,7 @@ final class GroupMembership {
                                 && !MixedGroups.admitsConsumers(known.classic().orElseThrow())))
                 .isPresent()) {
             return Optional.of(new ApiError.InvalidRequest(
-                    GroupCommand.PROTOCOL_FIELD,
+                    GroupMessages.PROTOCOL_FIELD,
                     "the members of group '" + group
                             + "' use Kafka's classic protocol; stop them first, or use another group"));
         }
@@ -203,7 +211,7 @@ final class GroupMembership {
                 .flatMap(known -> known.members().values().stream().findFirst())
                 .filter(member -> member.isKafkaConsumer() != isKafkaConsumer)
                 .map(member -> new ApiError.InvalidRequest(
-                        GroupCommand.PROTOCOL_FIELD,
+                        GroupMessages.PROTOCOL_FIELD,
                         "the members of group '" + group + "' use "
                                 + (isKafkaConsumer ? "the native protocol" : "Kafka's consumer protocol")
                                 + "; stop them first, or use another group"));
@@ -214,7 +222,7 @@ final class GroupMembership {
             String name,
             String memberId,
             MemberSettings membership,
-            Optional<Member.KafkaConsumer> kafkaConsumer,
+            Optional<StoredKafkaConsumer> kafkaConsumer,
             DecisionBuilder decision) {
         Optional<ApiError> problem = validate(membership, membership);
         if (problem.isPresent()) {
@@ -278,10 +286,10 @@ final class GroupMembership {
                 .flatMap(group -> group.member(key.memberId()))
                 .orElseThrow();
         SortedMap<PartitionKey, Long> remaining = member.revokingSince();
+        Set<PartitionKey> owned = GroupMessages.keys(heartbeat.getOwnedList());
         boolean released = remaining
                 .entrySet()
-                .removeIf(held -> held.getValue() <= heartbeat.epoch()
-                        && !heartbeat.owned().contains(held.getKey()));
+                .removeIf(held -> held.getValue() <= heartbeat.getEpoch() && !owned.contains(held.getKey()));
         if (released) {
             updateRevoking(key, member, remaining, decision);
         }
@@ -297,24 +305,24 @@ final class GroupMembership {
     }
 
     GroupReply leave(GroupCommand.Leave leave, DecisionBuilder decision) {
-        Optional<ConsumerGroup> group = table.group(leave.group());
-        Optional<Member> found = group.flatMap(known -> known.member(leave.memberId()));
+        Optional<ConsumerGroup> group = table.group(leave.getGroup());
+        Optional<Member> found = group.flatMap(known -> known.member(leave.getMemberId()));
         if (found.isEmpty()) {
-            return new GroupReply.Done();
+            return GroupMessages.DONE;
         }
-        if (leave.retainAssignment() && found.get().settings().isStatic()) {
-            SessionTracker.Key key = new SessionTracker.Key(leave.group(), leave.memberId());
+        if (leave.getRetainAssignment() && found.get().settings().isStatic()) {
+            SessionTracker.Key key = new SessionTracker.Key(leave.getGroup(), leave.getMemberId());
             decision.emit(new CoordinatorRecord.MemberRecord(
-                    leave.group(), leave.memberId(), found.get().leftTemporarily()));
-            completeHeartbeat(leave.group(), leave.memberId(), decision);
+                    leave.getGroup(), leave.getMemberId(), found.get().leftTemporarily()));
+            completeHeartbeat(leave.getGroup(), leave.getMemberId(), decision);
             sessions.finishRevocation(key);
             sessions.renew(key, decision.nowMillis + found.get().settings().sessionTimeoutMillis());
         } else {
-            remove(leave.group(), leave.memberId(), decision);
+            remove(leave.getGroup(), leave.getMemberId(), decision);
             updateTargets(group.orElseThrow(), decision);
         }
         reconcile(group.orElseThrow(), decision);
-        return new GroupReply.Done();
+        return GroupMessages.DONE;
     }
 
     void removeConsumers(ConsumerGroup group, Set<String> memberIds, DecisionBuilder decision) {
@@ -337,18 +345,22 @@ final class GroupMembership {
         return table.group(group)
                 .flatMap(known -> known.member(memberId))
                 .filter(member -> !member.temporarilyLeft())
-                .<GroupReply>map(this::assignmentOf)
-                .orElseGet(() -> error(new ApiError.UnknownMember(group, memberId)));
+                .map(member -> GroupReply.newBuilder()
+                        .setAssigned(assignmentOf(member))
+                        .build())
+                .orElseGet(() -> GroupMessages.rejected(new ApiError.UnknownMember(group, memberId)));
     }
 
-    GroupReply.Assigned assignmentOf(Member member) {
+    HeartbeatResponse assignmentOf(Member member) {
         Set<PartitionKey> owned = member.ownedSince().keySet();
-        return new GroupReply.Assigned(
-                member.epoch(),
-                List.copyOf(owned),
-                topics.names(owned),
-                member.settings().sessionTimeoutMillis(),
-                member.settings().rebalanceTimeoutMillis());
+        int sessionTimeoutMillis = (int) member.settings().sessionTimeoutMillis();
+        return HeartbeatResponse.newBuilder()
+                .setMemberEpoch(member.epoch())
+                .addAllAssignment(GroupMessages.byTopic(owned, topics.names(owned)))
+                .setHeartbeatIntervalMillis(sessionTimeoutMillis / 3)
+                .setSessionTimeoutMillis(sessionTimeoutMillis)
+                .setRebalanceTimeoutMillis((int) member.settings().rebalanceTimeoutMillis())
+                .build();
     }
 
     // Assignment.
@@ -405,9 +417,5 @@ final class GroupMembership {
                         new SessionTracker.Key(group.name(), id), member.settings(), decision.nowMillis);
             }
         }
-    }
-
-    private static GroupReply error(ApiError failure) {
-        return new GroupReply.Rejected(failure);
     }
 }

@@ -3,7 +3,12 @@ package io.millrace.coordinator.group.state;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.SecurityMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredConsumerTimeouts;
+import io.millrace.coordinator.format.StoredOffset;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.runtime.CoordinatorStateMachine;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
@@ -23,7 +28,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -150,7 +155,8 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         decision.caller = caller;
         GroupReply reply = admission
                 .check(command, caller)
-                .map(GroupStateMachine::error)
+                .or(() -> checkDamage(command))
+                .map(GroupMessages::rejected)
                 .orElseGet(() -> reply(command, decision));
         return new Decision<>(finish(decision), reply, decision.deferral());
     }
@@ -170,61 +176,52 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         }
     }
 
-    private GroupReply reply(GroupCommand command, DecisionBuilder decision) {
-        if (command instanceof GroupCommand.EndTransaction end) { // never rejected, so that no transaction hangs
-            transactions.end(end, decision);
-            return new GroupReply.Done();
-        } else if (command instanceof GroupCommand.ListPositions list) {
-            return positions(list.partition());
-        } else if (command instanceof GroupCommand.ListPending) {
-            return new GroupReply.PendingListed(transactions.listPending());
-        } else if (command instanceof GroupCommand.ListGroups) {
-            return new GroupReply.Listed(
-                    table.groups().values().stream().map(this::summary).toList());
-        } else if (table.group(command.group()).filter(ConsumerGroup::isDamaged).isPresent()
-                && !(command instanceof GroupCommand.Describe
-                        || command instanceof GroupCommand.DescribeClassic
-                        || command instanceof GroupCommand.Delete)) {
-            return error(new ApiError.CoordinatorUnavailable("a stored record of group '" + command.group()
-                    + "' is malformed; check the group's offsets, delete the group, and set the offsets again"));
-        } else if (command instanceof GroupCommand.Heartbeat heartbeat) {
-            return membership.heartbeat(heartbeat, decision);
-        } else if (command instanceof GroupCommand.ConsumerHeartbeat heartbeat) {
-            return kafkaConsumers.heartbeat(heartbeat, decision);
-        } else if (command instanceof GroupCommand.Commit commit) {
-            return commits.commit(commit, decision);
-        } else if (command instanceof GroupCommand.TransactionalCommit commit) {
-            return commits.commit(commit, decision);
-        } else if (command instanceof GroupCommand.FetchOffsets fetch) {
-            if (fetch.requireStable()) {
-                decision.emit(new CoordinatorRecord.Barrier(fetch.group()));
-            }
-            return fetchOffsets(fetch);
-        } else if (command instanceof GroupCommand.Leave leave) {
-            return membership.leave(leave, decision);
+    private Optional<ApiError> checkDamage(GroupCommand command) {
+        String group = GroupMessages.groupOf(command);
+        boolean needsIntactGroup =
+                switch (command.getTypeCase()) {
+                    case HEARTBEAT, CONSUMER_HEARTBEAT, LEAVE, CLASSIC, CONFIGURE -> true;
+                    case COMMIT, KAFKA_COMMIT, TRANSACTIONAL_COMMIT, FETCH_OFFSETS, DELETE_OFFSETS -> true;
+                    case END_TRANSACTION -> false; // never rejected, so that no transaction hangs
+                    case DESCRIBE, DESCRIBE_CLASSIC, DELETE -> false; // the operator's means of repair
+                    case LIST_GROUPS, LIST_PENDING, LIST_POSITIONS, TYPE_NOT_SET -> false;
+                };
+        return table.group(group)
+                .filter(known -> needsIntactGroup && known.isDamaged())
+                .map(damaged -> new ApiError.CoordinatorUnavailable("a stored record of group '" + group
+                        + "' is malformed; check the group's offsets, delete the group, and set the offsets again"));
+    }
 
-        } else if (command instanceof GroupCommand.Classic request) {
-            return mixed.handle(request, decision);
-        } else if (command instanceof GroupCommand.KafkaCommit commit) {
-            return commits.commit(commit, decision);
-        } else if (command instanceof GroupCommand.DeleteOffsets delete) {
-            return deleteOffsets(delete, decision);
-        } else if (command instanceof GroupCommand.DescribeClassic describe) {
-            return table.group(describe.group())
-                    .map(group -> asClassic(group)
-                            .<GroupReply>map(GroupReply.ClassicDescribed::new)
-                            .orElseGet(() -> describe(group)))
-                    .orElseGet(() -> error(new ApiError.UnknownGroup(describe.group())));
-        } else if (command instanceof GroupCommand.Describe describe) {
-            return table.group(describe.group())
-                    .map(this::describe)
-                    .orElseGet(() -> error(new ApiError.UnknownGroup(describe.group())));
-        } else if (command instanceof GroupCommand.Configure change) {
-            return configure(change, decision);
-        } else if (command instanceof GroupCommand.Delete delete) {
-            return delete(delete, decision);
-        }
-        throw new IllegalStateException("unexpected command: " + command);
+    private GroupReply reply(GroupCommand command, DecisionBuilder decision) {
+        return switch (command.getTypeCase()) {
+            case HEARTBEAT -> membership.heartbeat(command.getHeartbeat(), decision);
+            case CONSUMER_HEARTBEAT -> kafkaConsumers.heartbeat(command.getConsumerHeartbeat(), decision);
+            case LEAVE -> membership.leave(command.getLeave(), decision);
+            case CLASSIC -> mixed.handle(command.getClassic(), decision);
+            case COMMIT -> commits.commit(command.getCommit(), decision);
+            case KAFKA_COMMIT -> commits.commit(command.getKafkaCommit(), decision);
+            case TRANSACTIONAL_COMMIT -> commits.commit(command.getTransactionalCommit(), decision);
+            case END_TRANSACTION -> {
+                transactions.end(command.getEndTransaction(), decision);
+                yield GroupMessages.DONE;
+            }
+            case FETCH_OFFSETS -> fetchOffsets(command.getFetchOffsets(), decision);
+            case DELETE_OFFSETS ->
+                ifExists(command, group -> deleteOffsets(group, command.getDeleteOffsets(), decision));
+            case CONFIGURE -> configure(command.getConfigure(), decision);
+            case DESCRIBE -> ifExists(command, this::describe);
+            case DESCRIBE_CLASSIC -> ifExists(command, this::describeClassic);
+            case DELETE -> ifExists(command, group -> delete(group, decision));
+            case LIST_GROUPS -> list();
+            case LIST_PENDING -> transactions.listPending();
+            case LIST_POSITIONS -> positions(CommonMessages.decode(command.getListPositions()));
+            case TYPE_NOT_SET -> GroupMessages.rejected(GroupMessages.UNKNOWN_COMMAND);
+        };
+    }
+
+    private GroupReply ifExists(GroupCommand command, Function<ConsumerGroup, GroupReply> handler) {
+        String name = GroupMessages.groupOf(command);
+        return table.group(name).map(handler).orElseGet(() -> GroupMessages.rejected(new ApiError.UnknownGroup(name)));
     }
 
     // Offsets.
@@ -239,46 +236,50 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         emptySince.put(name, decision.nowMillis);
     }
 
-    private GroupReply fetchOffsets(GroupCommand.FetchOffsets fetch) {
-        Optional<ConsumerGroup> group = table.group(fetch.group());
-        if (!fetch.memberId().isEmpty()) {
-            Optional<Member> member = group.flatMap(known -> known.member(fetch.memberId()));
+    private GroupReply fetchOffsets(GroupCommand.FetchOffsets fetch, DecisionBuilder decision) {
+        if (fetch.getRequireStable()) {
+            decision.emit(new CoordinatorRecord.Barrier(fetch.getGroup()));
+        }
+        Optional<ConsumerGroup> group = table.group(fetch.getGroup());
+        if (!fetch.getMemberId().isEmpty()) {
+            Optional<Member> member = group.flatMap(known -> known.member(fetch.getMemberId()));
             if (member.isEmpty()) {
-                return error(new ApiError.UnknownMember(fetch.group(), fetch.memberId()));
+                return GroupMessages.rejected(new ApiError.UnknownMember(fetch.getGroup(), fetch.getMemberId()));
             } else if (member.get().isKafkaConsumer()
-                    && fetch.epoch() != member.get().epoch()) {
-                return error(new ApiError.FencedMemberEpoch(
-                        fetch.group(),
-                        fetch.memberId(),
-                        fetch.epoch(),
+                    && fetch.getEpoch() != member.get().epoch()) {
+                return GroupMessages.rejected(new ApiError.FencedMemberEpoch(
+                        fetch.getGroup(),
+                        fetch.getMemberId(),
+                        fetch.getEpoch(),
                         member.get().epoch()));
-            } else if (fetch.epoch() > member.get().epoch()) {
-                return error(GroupMembership.epochAheadError(fetch.memberId(), fetch.epoch(), member.get()));
+            } else if (fetch.getEpoch() > member.get().epoch()) {
+                return GroupMessages.rejected(
+                        GroupMembership.epochAheadError(fetch.getMemberId(), fetch.getEpoch(), member.get()));
             }
         }
-        List<GroupReply.OffsetEntry> offsets =
-                group.map(GroupStateMachine::offsetsOf).orElse(List.of());
-        List<PartitionKey> unstable = transactions.unstable(fetch.group());
+        List<StoredOffset> offsets = group.map(GroupStateMachine::offsetsOf).orElse(List.of());
+        List<PartitionKey> unstable = transactions.unstable(fetch.getGroup());
         List<PartitionKey> named = new ArrayList<>(unstable);
-        offsets.forEach(offset -> named.add(offset.partition()));
-        return new GroupReply.Offsets(offsets, topics.names(named), unstable);
+        offsets.forEach(offset -> named.add(GroupMessages.partitionOf(offset)));
+        return GroupReply.newBuilder()
+                .setOffsets(GroupReply.Offsets.newBuilder()
+                        .addAllOffsets(offsets)
+                        .putAllTopicNames(topics.names(named))
+                        .addAllUnstable(GroupMessages.refs(unstable)))
+                .build();
     }
 
-    private static List<GroupReply.OffsetEntry> offsetsOf(ConsumerGroup group) {
+    private static List<StoredOffset> offsetsOf(ConsumerGroup group) {
         return group.offsets().entrySet().stream()
-                .map(entry -> new GroupReply.OffsetEntry(entry.getKey(), entry.getValue()))
+                .map(entry -> entry.getValue().toStored(entry.getKey()))
                 .toList();
     }
 
-    private GroupReply deleteOffsets(GroupCommand.DeleteOffsets delete, DecisionBuilder decision) {
-        ConsumerGroup group = table.group(delete.group()).orElse(null);
-        if (group == null) {
-            return error(new ApiError.UnknownGroup(delete.group()));
-        }
+    private GroupReply deleteOffsets(ConsumerGroup group, GroupCommand.DeleteOffsets delete, DecisionBuilder decision) {
         Optional<Set<String>> classicTopics =
                 classic.describe(group).map(ClassicMembership::subscribedTopics).orElse(Optional.of(Set.of()));
         if (classicTopics.isEmpty()) {
-            return error(new ApiError.GroupNotEmpty(group.name(), memberCount(group)));
+            return GroupMessages.rejected(new ApiError.GroupNotEmpty(group.name(), memberCount(group)));
         }
         Set<String> subscribed = new HashSet<>(classicTopics.get());
         subscribed.addAll(topics.names(group.owners().keySet()).values()); // includes the matches of patterns
@@ -286,7 +287,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 .values()
                 .forEach(member -> subscribed.addAll(member.settings().topics()));
         List<PartitionKey> kept = new ArrayList<>();
-        for (PartitionKey partition : delete.partitions()) {
+        for (PartitionKey partition : GroupMessages.keys(delete.getPartitionsList())) {
             if (topics.withId(partition.topicId())
                     .filter(topic -> subscribed.contains(topic.name()))
                     .isPresent()) {
@@ -298,27 +299,31 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 decision.emit(new CoordinatorRecord.OffsetTombstone(group.name(), partition));
             }
         }
-        return new GroupReply.OffsetsDeleted(kept);
+        return GroupReply.newBuilder()
+                .setOffsetsDeleted(GroupReply.OffsetsDeleted.newBuilder().addAllSubscribed(GroupMessages.refs(kept)))
+                .build();
     }
 
     // Administration and expiry.
 
     private GroupReply configure(GroupCommand.Configure change, DecisionBuilder decision) {
-        ConsumerTimeouts before = table.timeouts(change.group());
-        var after = new ConsumerTimeouts(
-                change.sessionMillis().orElse(before.sessionMillis()),
-                change.heartbeatMillis().orElse(before.heartbeatMillis()));
-        ConsumerTimeouts effective = after.orElse(change.defaults());
-        if (!after.equals(before) && effective.heartbeatMillis() >= effective.sessionMillis()) {
-            return error(new ApiError.InvalidRequest(
+        StoredConsumerTimeouts before = table.timeouts(change.getGroup());
+        StoredConsumerTimeouts after = StoredConsumerTimeouts.newBuilder()
+                .setSessionMillis(change.hasSessionMillis() ? change.getSessionMillis() : before.getSessionMillis())
+                .setHeartbeatMillis(
+                        change.hasHeartbeatMillis() ? change.getHeartbeatMillis() : before.getHeartbeatMillis())
+                .build();
+        StoredConsumerTimeouts effective = GroupMessages.effectiveTimeouts(after, change.getDefaults());
+        if (!after.equals(before) && effective.getHeartbeatMillis() >= effective.getSessionMillis()) {
+            return GroupMessages.rejected(new ApiError.InvalidRequest(
                     "consumer.heartbeat.interval.ms",
-                    "is " + effective.heartbeatMillis() + ", but must be below the session timeout of "
-                            + effective.sessionMillis()));
-        } else if (!after.equals(before) && !change.validateOnly()) {
-            markInUse(change.group(), decision);
-            decision.emit(new CoordinatorRecord.TimeoutsRecord(change.group(), after));
+                    "is " + effective.getHeartbeatMillis() + ", but must be below the session timeout of "
+                            + effective.getSessionMillis()));
+        } else if (!after.equals(before) && !change.getValidateOnly()) {
+            markInUse(change.getGroup(), decision);
+            decision.emit(new CoordinatorRecord.TimeoutsRecord(change.getGroup(), after));
         }
-        return new GroupReply.Configured(after);
+        return GroupReply.newBuilder().setConfigured(after).build();
     }
 
     private int memberCount(ConsumerGroup group) {
@@ -329,17 +334,29 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     private Optional<ClassicGroupMetadata> asClassic(ConsumerGroup group) {
         return classic.describe(group)
                 .filter(metadata -> group.members().isEmpty())
-                .or(() -> Optional.of(ClassicGroupMetadata.empty(0)).filter(empty -> group.epoch() == 0));
+                .or(() -> Optional.of(ClassicGroupMetadata.getDefaultInstance()).filter(empty -> group.epoch() == 0));
     }
 
-    private GroupReply.Summary summary(ConsumerGroup group) {
-        return new GroupReply.Summary(
-                group.name(),
-                group.state(),
-                memberCount(group),
-                group.protocol(),
-                asClassic(group)
-                        .map(metadata -> new GroupReply.ClassicSummary(metadata.phase(), metadata.protocolType())));
+    private GroupReply list() {
+        GroupReply.Listed.Builder listed = GroupReply.Listed.newBuilder();
+        for (ConsumerGroup group : table.groups().values()) {
+            GroupReply.Summary.Builder summary = listed.addGroupsBuilder()
+                    .setGroup(group.name())
+                    .setState(group.state())
+                    .setMembers(memberCount(group))
+                    .setProtocol(group.protocol());
+            asClassic(group).ifPresent(metadata -> summary.getClassicBuilder()
+                    .setPhase(metadata.getPhase())
+                    .setProtocolType(metadata.getProtocolType()));
+        }
+        return GroupReply.newBuilder().setListed(listed).build();
+    }
+
+    private GroupReply describeClassic(ConsumerGroup group) {
+        return asClassic(group)
+                .map(metadata ->
+                        GroupReply.newBuilder().setClassicDescribed(metadata).build())
+                .orElseGet(() -> describe(group));
     }
 
     private GroupReply describe(ConsumerGroup group) {
@@ -349,22 +366,21 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
         members.values().forEach(member -> named.addAll(member.ownedSince().keySet()));
         named.addAll(group.offsets().keySet());
         group.members().values().forEach(member -> named.addAll(member.target()));
-        return new GroupReply.Described(
-                group.name(),
-                group.state(),
-                group.epoch(),
-                group.protocol(),
-                metadata.filter(known -> group.members().isEmpty())
-                        .map(ClassicGroupMetadata::protocol)
-                        .orElseGet(() -> TargetAssignmentBuilder.assignorOf(group)),
-                members,
-                members.keySet().stream()
-                        .filter(id -> group.member(id).isEmpty())
-                        .collect(Collectors.toSet()),
-                offsetsOf(group).stream()
-                        .filter(entry -> entry.committed().isPosition())
-                        .toList(),
-                topics.names(named));
+        GroupReply.Described.Builder described = GroupReply.Described.newBuilder()
+                .setGroup(group.name())
+                .setState(group.state())
+                .setEpoch(group.epoch())
+                .setProtocol(group.protocol())
+                .setAssignor(metadata.filter(known -> group.members().isEmpty())
+                        .map(ClassicGroupMetadata::getProtocol)
+                        .orElseGet(() -> TargetAssignmentBuilder.assignorOf(group)))
+                .putAllTopicNames(topics.names(named));
+        members.forEach((id, member) -> described.addMembers(member.toStored(id)));
+        members.keySet().stream().filter(id -> group.member(id).isEmpty()).forEach(described::addClassicMemberIds);
+        offsetsOf(group).stream()
+                .filter(offset -> OffsetAndMetadata.of(offset).isPosition())
+                .forEach(described::addOffsets);
+        return GroupReply.newBuilder().setDescribed(described).build();
     }
 
     private SortedMap<String, Member> membersOf(ConsumerGroup group, Optional<ClassicGroupMetadata> metadata) {
@@ -374,15 +390,17 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
     }
 
     private GroupReply positions(PartitionKey partition) {
-        List<GroupReply.Position> positions = new ArrayList<>();
+        GroupReply.PositionsListed.Builder listed = GroupReply.PositionsListed.newBuilder();
         for (ConsumerGroup group : table.groups().values()) {
             if (consumes(group, partition)) {
                 OffsetAndMetadata committed = group.offsets().get(partition);
-                positions.add(new GroupReply.Position(
-                        group.name(), committed == null ? -1 : Math.max(-1, committed.offset())));
+                var position = listed.addPositionsBuilder().setGroup(group.name());
+                if (committed != null && committed.isPosition()) {
+                    position.setCommittedOffset(committed.offset());
+                }
             }
         }
-        return new GroupReply.PositionsListed(positions);
+        return GroupReply.newBuilder().setPositionsListed(listed).build();
     }
 
     private boolean consumes(ConsumerGroup group, PartitionKey partition) {
@@ -394,21 +412,17 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                         .anyMatch(held -> held.partition().equals(partition));
     }
 
-    private GroupReply delete(GroupCommand.Delete delete, DecisionBuilder decision) {
-        Optional<ConsumerGroup> group = table.group(delete.group());
-        if (group.isEmpty()) {
-            return error(new ApiError.UnknownGroup(delete.group()));
-        }
-        int members = memberCount(group.get());
+    private GroupReply delete(ConsumerGroup group, DecisionBuilder decision) {
+        int members = memberCount(group);
         if (members > 0) {
-            return error(new ApiError.GroupNotEmpty(delete.group(), members));
-        } else if (group.get().isDamaged()) { // the lost record may have been a marker
-            transactions.discard(pending -> pending.group().equals(delete.group()), decision);
-        } else if (hasPendingOffsets(delete.group())) {
-            return error(new ApiError.UnstableOffsets(delete.group()));
+            return GroupMessages.rejected(new ApiError.GroupNotEmpty(group.name(), members));
+        } else if (group.isDamaged()) { // the lost record may have been a marker
+            transactions.discard(pending -> pending.group().equals(group.name()), decision);
+        } else if (hasPendingOffsets(group.name())) {
+            return GroupMessages.rejected(new ApiError.UnstableOffsets(group.name()));
         }
-        deleteGroup(delete.group(), decision);
-        return new GroupReply.Done();
+        deleteGroup(group.name(), decision);
+        return GroupMessages.DONE;
     }
 
     private boolean hasPendingOffsets(String group) {
@@ -476,9 +490,5 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
                 emptySince.put(group.name(), decision.nowMillis);
             }
         }
-    }
-
-    private static GroupReply error(ApiError failure) {
-        return new GroupReply.Rejected(failure);
     }
 }

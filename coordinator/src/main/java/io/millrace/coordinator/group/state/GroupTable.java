@@ -1,5 +1,6 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.StoredConsumerTimeouts;
 import io.millrace.node.capacity.Capacity;
 import io.millrace.node.capacity.Owner;
 import java.util.ArrayList;
@@ -131,8 +132,8 @@ public final class GroupTable {
         return Collections.unmodifiableSortedMap(groups);
     }
 
-    ConsumerTimeouts timeouts(String name) {
-        return group(name).map(ConsumerGroup::timeouts).orElse(ConsumerTimeouts.NONE);
+    StoredConsumerTimeouts timeouts(String name) {
+        return group(name).map(ConsumerGroup::timeouts).orElse(StoredConsumerTimeouts.getDefaultInstance());
     }
 
     public Optional<ConsumerGroup> group(String name) {

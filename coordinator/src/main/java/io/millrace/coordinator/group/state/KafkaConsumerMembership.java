@@ -1,6 +1,8 @@
 package io.millrace.coordinator.group.state;
 
-import io.millrace.coordinator.group.state.GroupCommand.ConsumerHeartbeat;
+import io.millrace.coordinator.format.GroupCommand.ConsumerHeartbeat;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.format.StoredKafkaConsumer;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
 import java.util.Collections;
@@ -45,24 +47,27 @@ final class KafkaConsumerMembership {
     }
 
     GroupReply heartbeat(ConsumerHeartbeat heartbeat, DecisionBuilder decision) {
-        SessionTracker.Key key = new SessionTracker.Key(heartbeat.group(), heartbeat.memberId());
+        SessionTracker.Key key = new SessionTracker.Key(heartbeat.getGroup(), heartbeat.getMemberId());
         Optional<Member> found = member(key).filter(member -> !member.temporarilyLeft());
         Optional<ApiError> problem = checkIdentity(heartbeat, found)
                 .or(() -> found.isPresent() ? renew(key, heartbeat, found.get(), decision) : join(heartbeat, decision));
         if (problem.isPresent()) {
-            return new GroupReply.Rejected(problem.get());
+            return GroupMessages.rejected(problem.get());
         }
         if (found.isEmpty()) {
-            mixed.replaceClassicInstance(key.group(), heartbeat.changes().instanceId(), decision);
+            mixed.replaceClassicInstance(key.group(), heartbeat.getInstanceId(), decision);
         }
         Member member = member(key).orElseThrow();
-        if (heartbeat.epoch() == 0 || heartbeat.epoch() == member.epoch()) {
+        if (heartbeat.getEpoch() == 0 || heartbeat.getEpoch() == member.epoch()) {
             member = reconcile(key, heartbeat, member, decision);
         }
-        return new GroupReply.ConsumerAssigned(
-                members.assignmentOf(member),
-                member.epoch() != heartbeat.epoch() || !member.revoking().isEmpty(),
-                table.timeouts(key.group()));
+        return GroupReply.newBuilder()
+                .setConsumerAssigned(GroupReply.ConsumerAssigned.newBuilder()
+                        .setCurrent(members.assignmentOf(member))
+                        .setMustBeSent(member.epoch() != heartbeat.getEpoch()
+                                || !member.revoking().isEmpty())
+                        .setOverrides(table.timeouts(key.group())))
+                .build();
     }
 
     private Optional<Member> member(SessionTracker.Key key) {
@@ -70,37 +75,40 @@ final class KafkaConsumerMembership {
     }
 
     private Optional<ApiError> checkIdentity(ConsumerHeartbeat heartbeat, Optional<Member> found) {
-        String instanceId = heartbeat.changes().instanceId();
-        if (heartbeat.epoch() == 0) {
-            return members.checkProtocol(heartbeat.group(), true);
+        String instanceId = heartbeat.getInstanceId();
+        if (heartbeat.getEpoch() == 0) {
+            return members.checkProtocol(heartbeat.getGroup(), true);
         } else if (found.filter(Member::isKafkaConsumer).isEmpty()) {
-            return Optional.of(members.instance(heartbeat.group(), instanceId)
-                    .filter(other -> !instanceId.isEmpty() && !other.getKey().equals(heartbeat.memberId()))
-                    .<ApiError>map(other -> new ApiError.InstanceIdInUse(heartbeat.group(), instanceId, other.getKey()))
-                    .orElseGet(() -> new ApiError.UnknownMember(heartbeat.group(), heartbeat.memberId())));
+            return Optional.of(members.instance(heartbeat.getGroup(), instanceId)
+                    .filter(other -> !instanceId.isEmpty() && !other.getKey().equals(heartbeat.getMemberId()))
+                    .<ApiError>map(
+                            other -> new ApiError.InstanceIdInUse(heartbeat.getGroup(), instanceId, other.getKey()))
+                    .orElseGet(() -> new ApiError.UnknownMember(heartbeat.getGroup(), heartbeat.getMemberId())));
         }
         Member member = found.get();
-        return heartbeat.epoch() == member.epoch() || hasMissedResponse(heartbeat, member)
+        return heartbeat.getEpoch() == member.epoch() || hasMissedResponse(heartbeat, member)
                 ? Optional.empty()
                 : Optional.of(new ApiError.FencedMemberEpoch(
-                        heartbeat.group(), heartbeat.memberId(), heartbeat.epoch(), member.epoch()));
+                        heartbeat.getGroup(), heartbeat.getMemberId(), heartbeat.getEpoch(), member.epoch()));
     }
 
     /** Returns whether the member is one epoch behind, and claims no partition that it does not hold. */
     private boolean hasMissedResponse(ConsumerHeartbeat heartbeat, Member member) {
-        return heartbeat.epoch() == member.kafkaConsumer().orElseThrow().previousEpoch()
-                && heartbeat.epoch()
-                        >= sessions.seenEpoch(new SessionTracker.Key(heartbeat.group(), heartbeat.memberId()))
-                && member.heldSince().keySet().containsAll(heartbeat.owned().orElse(Set.of()));
+        return heartbeat.getEpoch() == member.kafkaConsumer().orElseThrow().getPreviousEpoch()
+                && heartbeat.getEpoch()
+                        >= sessions.seenEpoch(new SessionTracker.Key(heartbeat.getGroup(), heartbeat.getMemberId()))
+                && member.heldSince().keySet().containsAll(claimedIn(heartbeat));
     }
 
     private Optional<ApiError> join(ConsumerHeartbeat heartbeat, DecisionBuilder decision) {
         return members.add(
-                heartbeat.group(),
-                heartbeat.memberId(),
+                heartbeat.getGroup(),
+                heartbeat.getMemberId(),
                 settings(heartbeat, NO_SETTINGS),
-                Optional.of(new Member.KafkaConsumer(
-                        heartbeat.clientId(), heartbeat.client().host(), 0)),
+                Optional.of(StoredKafkaConsumer.newBuilder()
+                        .setClientId(heartbeat.getClientId())
+                        .setClientHost(heartbeat.getClient().getHost())
+                        .build()),
                 decision);
     }
 
@@ -110,7 +118,7 @@ final class KafkaConsumerMembership {
      */
     private Optional<ApiError> renew(
             SessionTracker.Key key, ConsumerHeartbeat heartbeat, Member member, DecisionBuilder decision) {
-        MemberSettings settings = settings(heartbeat, heartbeat.epoch() == 0 ? NO_SETTINGS : member.settings());
+        MemberSettings settings = settings(heartbeat, heartbeat.getEpoch() == 0 ? NO_SETTINGS : member.settings());
         if (!settings.equals(member.settings())) {
             Optional<ApiError> problem = members.validate(settings, member.settings());
             if (problem.isPresent()) {
@@ -120,38 +128,50 @@ final class KafkaConsumerMembership {
             members.updateTargets(table.group(key.group()).orElseThrow(), decision);
         }
         sessions.renew(key, decision.nowMillis + settings.sessionTimeoutMillis());
-        sessions.observeEpoch(key, heartbeat.epoch());
+        sessions.observeEpoch(key, heartbeat.getEpoch());
         return Optional.empty();
     }
 
     /** Returns the settings after a heartbeat, in which an absent value means that it is unchanged. */
     private MemberSettings settings(ConsumerHeartbeat heartbeat, MemberSettings before) {
-        GroupCommand.SettingsChanges changes = heartbeat.changes();
-        String pattern = changes.pattern().orElse(before.pattern());
-        long override = table.timeouts(heartbeat.group()).sessionMillis();
+        String pattern = heartbeat.hasPattern() ? heartbeat.getPattern() : before.pattern();
+        long override = table.timeouts(heartbeat.getGroup()).getSessionMillis();
         return new MemberSettings(
-                changes.topics().orElse(before.topics()),
+                newTopics(heartbeat).orElse(before.topics()),
                 pattern,
-                changes.instanceId().isEmpty() ? before.instanceId() : changes.instanceId(),
-                changes.rack().orElse(before.rack()),
-                changes.assignor().orElse(before.assignor()),
-                override > 0 ? override : heartbeat.sessionTimeoutMillis(),
-                changes.rebalanceTimeoutMillis().orElse(before.rebalanceTimeoutMillis()),
-                pattern.isEmpty() ? Optional.empty() : Optional.of(heartbeat.client()));
+                heartbeat.getInstanceId().isEmpty() ? before.instanceId() : heartbeat.getInstanceId(),
+                heartbeat.hasRack() ? heartbeat.getRack() : before.rack(),
+                heartbeat.hasAssignor() ? heartbeat.getAssignor() : before.assignor(),
+                override > 0 ? override : heartbeat.getSessionTimeoutMillis(),
+                heartbeat.hasRebalanceTimeoutMillis()
+                        ? heartbeat.getRebalanceTimeoutMillis()
+                        : before.rebalanceTimeoutMillis(),
+                pattern.isEmpty()
+                        ? Optional.empty()
+                        : Optional.of(MemberSettings.Subscriber.of(heartbeat.getClient())));
+    }
+
+    /** Returns the topics that a heartbeat subscribes to, or empty if they are unchanged. */
+    static Optional<SortedSet<String>> newTopics(ConsumerHeartbeat heartbeat) {
+        return heartbeat.hasTopics()
+                ? Optional.of(new TreeSet<>(heartbeat.getTopics().getNamesList()))
+                : Optional.empty();
+    }
+
+    private static Set<PartitionKey> claimedIn(ConsumerHeartbeat heartbeat) {
+        return GroupMessages.keys(heartbeat.getOwned().getPartitionsList());
     }
 
     /** Takes the next step towards the member's target: completes a revocation, starts one, or grants partitions. */
     private Member reconcile(
             SessionTracker.Key key, ConsumerHeartbeat heartbeat, Member member, DecisionBuilder decision) {
-        boolean joins = heartbeat.epoch() == 0;
+        boolean joins = heartbeat.getEpoch() == 0;
         SortedMap<PartitionKey, Long> owned = member.ownedSince();
         SortedMap<PartitionKey, Long> revoking = member.revokingSince();
         boolean released = !joins
                 && !revoking.isEmpty()
-                && heartbeat
-                        .owned()
-                        .filter(claimed -> Collections.disjoint(claimed, revoking.keySet()))
-                        .isPresent();
+                && heartbeat.hasOwned()
+                && Collections.disjoint(claimedIn(heartbeat), revoking.keySet());
         boolean advances = joins || released;
         boolean revokes = false;
         if (released) {

@@ -1,5 +1,9 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.StoredGrant;
+import io.millrace.coordinator.format.StoredKafkaConsumer;
+import io.millrace.coordinator.format.StoredMember;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -35,20 +39,24 @@ public record Member(
         List<HeldPartition> owned,
         List<HeldPartition> revoking,
         boolean temporarilyLeft,
-        Optional<KafkaConsumer> kafkaConsumer) {
-    /**
-     * The additional state of a member that uses Kafka's consumer protocol.
-     *
-     * @param previousEpoch the epoch before the current one, which the member still has if it missed a response
-     */
-    public record KafkaConsumer(String clientId, String clientHost, long previousEpoch) {}
+        Optional<StoredKafkaConsumer> kafkaConsumer) {
 
     /**
      * A partition that a member holds.
      *
      * @param grantEpoch the epoch in which it was granted
      */
-    public record HeldPartition(PartitionKey partition, long grantEpoch) {}
+    public record HeldPartition(PartitionKey partition, long grantEpoch) {
+        private static HeldPartition of(StoredGrant grant) {
+            return new HeldPartition(CommonMessages.decode(grant.getPartition()), grant.getEpoch());
+        }
+
+        private StoredGrant.Builder toStored() {
+            return StoredGrant.newBuilder()
+                    .setPartition(CommonMessages.encode(partition))
+                    .setEpoch(grantEpoch);
+        }
+    }
 
     public Member {
         target = Collections.unmodifiableSortedSet(new TreeSet<>(target));
@@ -56,7 +64,36 @@ public record Member(
         revoking = List.copyOf(revoking);
     }
 
-    static Member joining(MemberSettings settings, long epoch, Optional<KafkaConsumer> kafkaConsumer) {
+    public static Member of(StoredMember stored) {
+        return new Member(
+                MemberSettings.of(stored),
+                stored.getEpoch(),
+                GroupMessages.keys(stored.getTargetList()),
+                stored.getOwnedList().stream().map(HeldPartition::of).toList(),
+                stored.getRevokingList().stream().map(HeldPartition::of).toList(),
+                stored.getTemporarilyLeft(),
+                stored.hasKafkaConsumer() ? Optional.of(stored.getKafkaConsumer()) : Optional.empty());
+    }
+
+    public static SortedMap<String, Member> byId(List<StoredMember> stored) {
+        SortedMap<String, Member> members = new TreeMap<>();
+        stored.forEach(member -> members.put(member.getMemberId(), of(member)));
+        return members;
+    }
+
+    public StoredMember toStored(String id) {
+        StoredMember.Builder stored = settings.toStored()
+                .setMemberId(id)
+                .setEpoch(epoch)
+                .addAllTarget(GroupMessages.refs(target))
+                .setTemporarilyLeft(temporarilyLeft);
+        owned.forEach(held -> stored.addOwned(held.toStored()));
+        revoking.forEach(held -> stored.addRevoking(held.toStored()));
+        kafkaConsumer.ifPresent(stored::setKafkaConsumer);
+        return stored.build();
+    }
+
+    static Member joining(MemberSettings settings, long epoch, Optional<StoredKafkaConsumer> kafkaConsumer) {
         return new Member(settings, epoch, Collections.emptySortedSet(), List.of(), List.of(), false, kafkaConsumer);
     }
 
@@ -74,8 +111,9 @@ public record Member(
 
     /** Returns a copy with a new assignment and epoch. */
     Member withOwned(SortedMap<PartitionKey, Long> changed, SortedMap<PartitionKey, Long> toRevoke, long newEpoch) {
-        Optional<KafkaConsumer> consumer = kafkaConsumer.map(
-                known -> newEpoch == epoch ? known : new KafkaConsumer(known.clientId(), known.clientHost(), epoch));
+        Optional<StoredKafkaConsumer> consumer = kafkaConsumer.map(known -> newEpoch == epoch
+                ? known
+                : known.toBuilder().setPreviousEpoch(epoch).build());
         return new Member(settings, newEpoch, target, toList(changed), toList(toRevoke), temporarilyLeft, consumer);
     }
 

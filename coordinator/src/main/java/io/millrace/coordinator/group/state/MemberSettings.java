@@ -1,5 +1,8 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.StoredMember;
+import io.millrace.coordinator.format.StoredSubscriber;
 import java.util.Collections;
 import java.util.Optional;
 import java.util.SortedSet;
@@ -29,10 +32,48 @@ public record MemberSettings(
      * @param user the name of its principal
      * @param host its IP address
      */
-    public record Subscriber(String user, String host) {}
+    public record Subscriber(String user, String host) {
+        static Subscriber of(StoredSubscriber stored) {
+            return new Subscriber(stored.getUser(), stored.getHost());
+        }
+
+        public StoredSubscriber toStored() {
+            return StoredSubscriber.newBuilder().setUser(user).setHost(host).build();
+        }
+    }
 
     public MemberSettings {
         topics = Collections.unmodifiableSortedSet(new TreeSet<>(topics));
+    }
+
+    static MemberSettings of(StoredMember stored) {
+        return new MemberSettings(
+                new TreeSet<>(stored.getTopicsList()),
+                stored.getPattern(),
+                stored.getInstanceId(),
+                stored.getRack(),
+                stored.getAssignor(),
+                stored.getSessionTimeoutMillis(),
+                stored.getRebalanceTimeoutMillis(),
+                stored.hasSubscriber() ? Optional.of(Subscriber.of(stored.getSubscriber())) : Optional.empty());
+    }
+
+    /** Returns the settings that a heartbeat asks for, or empty if it keeps the current ones. */
+    public static Optional<MemberSettings> requestedBy(GroupCommand.Heartbeat heartbeat) {
+        return heartbeat.hasSettings() ? Optional.of(of(heartbeat.getSettings())) : Optional.empty();
+    }
+
+    public StoredMember.Builder toStored() {
+        StoredMember.Builder stored = StoredMember.newBuilder()
+                .addAllTopics(topics)
+                .setPattern(pattern)
+                .setInstanceId(instanceId)
+                .setRack(rack)
+                .setAssignor(assignor)
+                .setSessionTimeoutMillis(sessionTimeoutMillis)
+                .setRebalanceTimeoutMillis(rebalanceTimeoutMillis);
+        subscriber.map(Subscriber::toStored).ifPresent(stored::setSubscriber);
+        return stored;
     }
 
     /**

@@ -4,10 +4,11 @@ import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicMember;
-import io.millrace.coordinator.classic.ClassicReply;
+import io.millrace.coordinator.classic.ClassicMessages;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -65,7 +66,9 @@ final class MixedGroups {
     /** As in Kafka, an assignment with user data, such as that of Kafka Streams, cannot be changed. */
     static boolean admitsConsumers(ClassicGroupMetadata group) {
         return ClassicMembership.subscribedTopics(group).isPresent()
-                && group.assignments().values().stream().noneMatch(ConsumerProtocol::hasUserData);
+                && group.getMembersList().stream()
+                        .map(ClassicMember::getAssignment)
+                        .noneMatch(ConsumerProtocol::hasUserData);
     }
 
     private static Set<PartitionKey> reservedIn(ConsumerGroup group) {
@@ -95,14 +98,15 @@ final class MixedGroups {
         ClassicGroupMetadata metadata = group.classic().orElse(null);
         if (metadata == null || wanted.isEmpty()) {
             return wanted;
-        } else if (metadata.phase() != ClassicGroupMetadata.Phase.STABLE) {
+        } else if (metadata.getPhase() != ClassicGroupMetadata.Phase.STABLE) {
             return Set.of();
         }
         Set<PartitionKey> free = new TreeSet<>(wanted);
-        for (ClassicMember member : metadata.members()) {
+        for (ClassicMember member : metadata.getMembersList()) {
             Stream.of(
-                            ConsumerProtocol.assignment(metadata.assignment(member.id())),
-                            member.metadata(metadata.protocol()).flatMap(ConsumerProtocol::owned))
+                            ConsumerProtocol.assignment(member.getAssignment()),
+                            ClassicMessages.metadataOf(member, metadata.getProtocol())
+                                    .flatMap(ConsumerProtocol::owned))
                     .flatMap(claimed -> ClassicMembership.partitions(claimed.orElse(List.of()), consumers.topics()))
                     .forEach(free::remove);
         }
@@ -115,68 +119,74 @@ final class MixedGroups {
 
     /** Removes the classic predecessor of a static KIP-848 member. A static classic member never leaves by itself. */
     void replaceClassicInstance(String group, String instanceId, DecisionBuilder decision) {
-        var instance = new ClassicCommand.Identity("", instanceId);
+        var instance = ClassicMessages.identity("", instanceId);
         if (!instanceId.isEmpty() && !classic.groups.isForeign(group, instance, decision.caller)) {
-            classic.handle(new GroupCommand.Classic(group, new ClassicCommand.Leave(List.of(instance))), decision);
+            classic.handle(group, ClassicMessages.leave(List.of(instance)), decision);
         }
     }
 
     /** Handles a classic request for any group. */
     GroupReply handle(GroupCommand.Classic request, DecisionBuilder decision) {
-        ConsumerGroup group = table.group(request.group()).orElse(null);
-        if (group == null || group.members().isEmpty()) {
-            return classic.handle(request, decision);
-        } else if (request.command() instanceof ClassicCommand.Sync sync
-                && !sync.assignments().isEmpty()) {
-            return sync(group, sync, decision);
-        } else if (request.command() instanceof ClassicCommand.Leave leave) {
-            return leave(group, leave, decision);
-        } else if (request.command() instanceof ClassicCommand.Join join) {
+        ClassicCommand command = request.getCommand();
+        ConsumerGroup group = table.group(request.getGroup()).orElse(null);
+        if (command.getTypeCase() == ClassicCommand.TypeCase.TYPE_NOT_SET) {
+            return GroupMessages.rejected(GroupMessages.UNKNOWN_COMMAND);
+        } else if (group == null || group.members().isEmpty()) {
+            return classic.handle(request.getGroup(), command, decision);
+        } else if (command.getSync().getAssignmentsCount() > 0) {
+            return sync(group, command.getSync(), decision);
+        } else if (command.hasLeave()) {
+            return leave(group, command.getLeave().getMembersList(), decision);
+        } else if (command.hasJoin()) {
+            ClassicCommand.Join join = command.getJoin();
             if (!group.members().values().stream().allMatch(Member::isKafkaConsumer)
-                    || ClassicMembership.subscription(join.protocolType(), join.member())
+                    || ClassicMembership.subscription(join.getProtocolType(), join.getMember())
                             .isEmpty()) {
                 return ClassicMembership.status(ClassicError.INCONSISTENT_GROUP_PROTOCOL);
             }
             consumers
-                    .instance(group.name(), join.member().instanceId())
+                    .instance(group.name(), join.getMember().getInstanceId())
                     .filter(it -> it.getValue().temporarilyLeft()
                             && group.principalOf(it.getKey()).admits(decision.caller))
                     .ifPresent(it -> consumers.removeConsumers(group, Set.of(it.getKey()), decision));
         }
-        return classic.handle(request, decision);
+        return classic.handle(request.getGroup(), command, decision);
     }
 
     private GroupReply sync(ConsumerGroup group, ClassicCommand.Sync sync, DecisionBuilder decision) {
         TopicsSnapshot topics = consumers.topics();
         Set<PartitionKey> reserved = reservedIn(group);
         if (reserved.stream().anyMatch(key -> topics.withId(key.topicId()).isEmpty() && !topics.isDeleted(key))) {
-            return new GroupReply.Rejected(
+            return GroupMessages.rejected(
                     new ApiError.CoordinatorUnavailable("the coordinator does not know all topics of the group yet"));
         }
         BiPredicate<String, Integer> isReserved = (name, number) -> topics.named(name)
                 .filter(topic -> reserved.contains(new PartitionKey(topic.id(), number)))
                 .isPresent();
-        Map<String, Bytes> assignments = new HashMap<>(sync.assignments());
-        assignments.replaceAll((id, assignment) -> ConsumerProtocol.without(assignment, isReserved));
-        var reduced = new ClassicCommand.Sync(
-                sync.sender(), sync.generation(), sync.protocolType(), sync.protocol(), assignments);
-        return classic.handle(new GroupCommand.Classic(group.name(), reduced), decision);
+        ClassicCommand.Sync.Builder reduced = sync.toBuilder();
+        sync.getAssignmentsMap()
+                .forEach((id, assignment) ->
+                        reduced.putAssignments(id, ConsumerProtocol.without(assignment, isReserved)));
+        return classic.handle(
+                group.name(), ClassicCommand.newBuilder().setSync(reduced).build(), decision);
     }
 
     /** Admin clients also use LeaveGroup to remove KIP-848 members. */
-    private GroupReply leave(ConsumerGroup group, ClassicCommand.Leave leave, DecisionBuilder decision) {
-        var reply = (GroupReply.Classic) classic.handle(new GroupCommand.Classic(group.name(), leave), decision);
-        List<ClassicError> errors = new ArrayList<>(((ClassicReply.Left) reply.reply()).errors());
+    private GroupReply leave(ConsumerGroup group, List<ClassicCommand.Identity> members, DecisionBuilder decision) {
+        GroupReply reply = classic.handle(group.name(), ClassicMessages.leave(members), decision);
+        List<ClassicError> errors = new ArrayList<>(reply.getClassic().getLeft().getErrorsList());
         Map<String, String> byInstance = new HashMap<>();
         group.members().forEach((id, member) -> byInstance.put(member.settings().instanceId(), id));
         Set<String> leaving = new TreeSet<>();
         for (int i = 0; i < errors.size(); i++) {
-            ClassicCommand.Identity named = leave.members().get(i);
-            String id =
-                    named.instanceId().isEmpty() ? named.memberId() : byInstance.getOrDefault(named.instanceId(), "");
+            ClassicCommand.Identity named = members.get(i);
+            String id = named.getInstanceId().isEmpty()
+                    ? named.getMemberId()
+                    : byInstance.getOrDefault(named.getInstanceId(), "");
             if (group.member(id).filter(Member::isKafkaConsumer).isPresent()
                     && group.principalOf(id).admits(decision.caller)) {
-                boolean matches = named.memberId().isEmpty() || named.memberId().equals(id);
+                boolean matches =
+                        named.getMemberId().isEmpty() || named.getMemberId().equals(id);
                 errors.set(i, matches ? ClassicError.NONE : ClassicError.FENCED_INSTANCE_ID);
                 if (matches) {
                     leaving.add(id);
@@ -186,6 +196,6 @@ final class MixedGroups {
         if (!leaving.isEmpty()) {
             consumers.removeConsumers(group, leaving, decision);
         }
-        return new GroupReply.Classic(new ClassicReply.Left(errors));
+        return GroupMessages.classicReply(ClassicMessages.left(errors));
     }
 }

@@ -1,5 +1,9 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.StoredOffset;
+import io.millrace.coordinator.runtime.CommonMessages;
+import io.millrace.protocol.PartitionKey;
+
 /**
  * A group's committed position in a partition.
  *
@@ -12,6 +16,22 @@ public record OffsetAndMetadata(long offset, String metadata, int leaderEpoch) {
 
     public OffsetAndMetadata(long offset, String metadata) {
         this(offset, metadata, NO_LEADER_EPOCH);
+    }
+
+    public static OffsetAndMetadata of(StoredOffset stored) {
+        int leaderEpoch = stored.hasLeaderEpoch() ? stored.getLeaderEpoch() : NO_LEADER_EPOCH;
+        return new OffsetAndMetadata(stored.getOffset(), stored.getMetadata(), leaderEpoch);
+    }
+
+    public StoredOffset toStored(PartitionKey partition) {
+        StoredOffset.Builder stored = StoredOffset.newBuilder()
+                .setPartition(CommonMessages.encode(partition))
+                .setOffset(offset)
+                .setMetadata(metadata);
+        if (leaderEpoch != NO_LEADER_EPOCH) {
+            stored.setLeaderEpoch(leaderEpoch);
+        }
+        return stored.build();
     }
 
     /** Returns false for a negative offset. Kafka clients can store one, and the native API treats it as absent. */

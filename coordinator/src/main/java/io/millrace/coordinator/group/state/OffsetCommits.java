@@ -1,10 +1,11 @@
 package io.millrace.coordinator.group.state;
 
 import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -39,42 +40,43 @@ final class OffsetCommits {
 
     /** Handles a native commit. A reset, which is a standalone commit that may rewind, waits for open transactions. */
     GroupReply commit(GroupCommand.Commit commit, DecisionBuilder decision) {
-        GroupTransactions open = table.transactions(commit.group());
-        if (commit.memberId().isEmpty()
-                && commit.allowRewind()
-                && commit.offsets().stream()
-                        .anyMatch(offset -> !open.pendingFor(offset.partition()).isEmpty())) {
-            return new GroupReply.Rejected(new ApiError.UnstableOffsets(commit.group()));
+        GroupTransactions open = table.transactions(commit.getGroup());
+        if (commit.getMemberId().isEmpty()
+                && commit.getAllowRewind()
+                && commit.getOffsetsList().stream()
+                        .anyMatch(offset -> !open.pendingFor(GroupMessages.partitionOf(offset.getStored()))
+                                .isEmpty())) {
+            return GroupMessages.rejected(new ApiError.UnstableOffsets(commit.getGroup()));
         }
         return checkSender(commit).orElseGet(() -> commitEach(commit, decision));
     }
 
     GroupReply commit(GroupCommand.KafkaCommit request, DecisionBuilder decision) {
-        GroupCommand.Commit commit = asStandaloneIfEmpty(request.commit());
-        return checkKafkaSender(commit, request.instanceId(), false, decision)
+        GroupCommand.Commit commit = asStandaloneIfEmpty(request.getCommit());
+        return checkKafkaSender(commit, request.getInstanceId(), false, decision)
                 .orElseGet(() -> commitEach(commit, decision));
     }
 
     GroupReply commit(GroupCommand.TransactionalCommit request, DecisionBuilder decision) {
-        GroupCommand.Commit commit = request.commit();
+        GroupCommand.Commit commit = request.getCommit();
         Function<GroupCommand.PartitionOffset, Optional<ApiError>> partitionCheck = partitionCheck(commit);
         Optional<GroupReply> rejection;
-        if (request.kafkaInstanceId().isEmpty()) {
+        if (!request.hasKafkaInstanceId()) {
             rejection = checkSender(commit);
-        } else if (commit.epoch() < 0 && commit.memberId().isEmpty()) {
+        } else if (commit.getEpoch() < 0 && commit.getMemberId().isEmpty()) {
             rejection = Optional.empty(); // before KIP-447, a producer did not know the member
         } else {
-            rejection = checkKafkaSender(commit, request.kafkaInstanceId().get(), true, decision);
+            rejection = checkKafkaSender(commit, request.getKafkaInstanceId(), true, decision);
         }
         return rejection
-                .or(() -> commit.offsets().stream()
+                .or(() -> commit.getOffsetsList().stream()
                         .flatMap(offset -> partitionCheck.apply(offset).stream())
                         .findFirst()
                         .or(() -> transactions.check(request))
-                        .map(GroupReply.Rejected::new))
+                        .map(GroupMessages::rejected))
                 .orElseGet(() -> {
-                    if (isEmpty(commit.group())) {
-                        markInUse.accept(commit.group(), decision);
+                    if (isEmpty(commit.getGroup())) {
+                        markInUse.accept(commit.getGroup(), decision);
                     }
                     return transactions.add(request, decision);
                 });
@@ -86,25 +88,27 @@ final class OffsetCommits {
 
     /** As in Kafka, a commit without a generation to an empty group is standalone, whatever its member id. */
     private GroupCommand.Commit asStandaloneIfEmpty(GroupCommand.Commit commit) {
-        return commit.epoch() < 0 && isEmpty(commit.group())
-                ? new GroupCommand.Commit(commit.group(), "", commit.epoch(), commit.offsets(), true)
+        return commit.getEpoch() < 0 && isEmpty(commit.getGroup())
+                ? commit.toBuilder().clearMemberId().setAllowRewind(true).build()
                 : commit;
     }
 
     /** Returns the rejection of a Kafka client's commit. As in Kafka, a rebalance does not reject a transaction. */
     private Optional<GroupReply> checkKafkaSender(
             GroupCommand.Commit commit, String instanceId, boolean transactional, DecisionBuilder decision) {
-        ConsumerGroup group = table.group(commit.group()).orElse(null);
-        if (commit.epoch() < 0 && isEmpty(commit.group())) {
+        ConsumerGroup group = table.group(commit.getGroup()).orElse(null);
+        if (commit.getEpoch() < 0 && isEmpty(commit.getGroup())) {
             return checkSender(commit);
         } else if (group == null) {
             return transactional
                     ? Optional.of(ClassicMembership.status(ClassicError.ILLEGAL_GENERATION))
-                    : rejected(new ApiError.UnknownGroup(commit.group()));
-        } else if (group.hasClassicMembers() ? group.member(commit.memberId()).isPresent() : !group.isEmpty()) {
+                    : rejected(new ApiError.UnknownGroup(commit.getGroup()));
+        } else if (group.hasClassicMembers()
+                ? group.member(commit.getMemberId()).isPresent()
+                : !group.isEmpty()) {
             return checkSender(commit);
         }
-        ClassicError error = classic.checkCommit(new GroupCommand.KafkaCommit(commit, instanceId), decision.nowMillis);
+        ClassicError error = classic.checkCommit(commit, instanceId, decision.nowMillis);
         return error == ClassicError.NONE || (transactional && error == ClassicError.REBALANCE_IN_PROGRESS)
                 ? Optional.empty()
                 : Optional.of(ClassicMembership.status(error));
@@ -112,35 +116,37 @@ final class OffsetCommits {
 
     /** Returns the rejection of a standalone commit, or of one by a member with server-side assignment. */
     private Optional<GroupReply> checkSender(GroupCommand.Commit commit) {
-        String group = commit.group();
-        if (commit.memberId().isEmpty()) {
+        String group = commit.getGroup();
+        if (commit.getMemberId().isEmpty()) {
             int members =
                     table.group(group).map(known -> known.members().size()).orElse(0) + classic.memberCount(group);
             return members > 0 ? rejected(new ApiError.GroupNotEmpty(group, members)) : Optional.empty();
         }
         Member member = member(commit).orElse(null);
         if (member == null) {
-            return rejected(new ApiError.UnknownMember(group, commit.memberId()));
+            return rejected(new ApiError.UnknownMember(group, commit.getMemberId()));
         } else if (member.isKafkaConsumer()) {
             Set<PartitionKey> partitions = new TreeSet<>();
-            commit.offsets().forEach(offset -> partitions.add(offset.partition()));
-            return KafkaConsumerMembership.checkCommit(group, commit.memberId(), member, commit.epoch(), partitions)
-                    .map(GroupReply.Rejected::new);
-        } else if (commit.epoch() > member.epoch()) {
-            return rejected(GroupMembership.epochAheadError(commit.memberId(), commit.epoch(), member));
-        } else if (commit.epoch() < 1) {
-            return rejected(new ApiError.FencedMemberEpoch(group, commit.memberId(), commit.epoch(), member.epoch()));
+            commit.getOffsetsList().forEach(offset -> partitions.add(GroupMessages.partitionOf(offset.getStored())));
+            return KafkaConsumerMembership.checkCommit(
+                            group, commit.getMemberId(), member, commit.getEpoch(), partitions)
+                    .map(GroupMessages::rejected);
+        } else if (commit.getEpoch() > member.epoch()) {
+            return rejected(GroupMembership.epochAheadError(commit.getMemberId(), commit.getEpoch(), member));
+        } else if (commit.getEpoch() < 1) {
+            return rejected(
+                    new ApiError.FencedMemberEpoch(group, commit.getMemberId(), commit.getEpoch(), member.epoch()));
         }
         return Optional.empty();
     }
 
     private static Optional<GroupReply> rejected(ApiError error) {
-        return Optional.of(new GroupReply.Rejected(error));
+        return Optional.of(GroupMessages.rejected(error));
     }
 
     private Optional<Member> member(GroupCommand.Commit commit) {
-        return table.group(commit.group())
-                .flatMap(known -> known.member(commit.memberId()))
+        return table.group(commit.getGroup())
+                .flatMap(known -> known.member(commit.getMemberId()))
                 .filter(known -> !known.temporarilyLeft());
     }
 
@@ -149,52 +155,57 @@ final class OffsetCommits {
         Optional<SortedMap<PartitionKey, Long>> held =
                 member(commit).filter(member -> !member.isKafkaConsumer()).map(Member::heldSince);
         return offset -> {
-            PartitionKey partition = offset.partition();
+            PartitionKey partition = GroupMessages.partitionOf(offset.getStored());
             if (held.isPresent()
                     && (!held.get().containsKey(partition)
-                            || held.get().getOrDefault(partition, 0L) > commit.epoch())) {
+                            || held.get().getOrDefault(partition, 0L) > commit.getEpoch())) {
                 return Optional.of(new ApiError.PartitionNotOwned(
-                        commit.group(), commit.memberId(), offset.topic(), partition.partition()));
+                        commit.getGroup(), commit.getMemberId(), offset.getTopic(), partition.partition()));
             }
             return topics.isDeleted(partition)
-                    ? Optional.of(new ApiError.UnknownTopic(offset.topic()))
+                    ? Optional.of(new ApiError.UnknownTopic(offset.getTopic()))
                     : Optional.empty();
         };
     }
 
     private GroupReply commitEach(GroupCommand.Commit commit, DecisionBuilder decision) {
         Function<GroupCommand.PartitionOffset, Optional<ApiError>> partitionCheck = partitionCheck(commit);
-        List<GroupReply.CommitOutcome> outcomes = new ArrayList<>();
-        for (GroupCommand.PartitionOffset offset : commit.offsets()) {
+        GroupReply.OffsetsCommitted.Builder committed = GroupReply.OffsetsCommitted.newBuilder();
+        for (GroupCommand.PartitionOffset offset : commit.getOffsetsList()) {
             Optional<ApiError> error = partitionCheck.apply(offset);
-            outcomes.add(new GroupReply.CommitOutcome(
-                    error.isPresent() ? Optional.empty() : Optional.of(commitOne(commit, offset, decision)), error));
+            if (error.isPresent()) {
+                committed.addOutcomesBuilder().setError(CommonMessages.encode(error.get()));
+            } else {
+                committed.addOutcomesBuilder().setOffset(commitOne(commit, offset, decision));
+            }
         }
-        return new GroupReply.OffsetsCommitted(outcomes);
+        return GroupReply.newBuilder().setOffsetsCommitted(committed).build();
     }
 
     /** Commits one offset, and returns the offset that is committed afterwards. */
     private long commitOne(GroupCommand.Commit commit, GroupCommand.PartitionOffset offset, DecisionBuilder decision) {
-        String name = commit.group();
-        long position = offset.committed().offset();
+        String name = commit.getGroup();
+        PartitionKey partition = GroupMessages.partitionOf(offset.getStored());
+        OffsetAndMetadata committed = OffsetAndMetadata.of(offset.getStored());
+        long position = committed.offset();
         Optional<OffsetAndMetadata> before =
-                table.group(name).map(group -> group.offsets().get(offset.partition()));
+                table.group(name).map(group -> group.offsets().get(partition));
         if (before.isPresent()
-                && !commit.allowRewind()
+                && !commit.getAllowRewind()
                 && position < before.get().offset()) {
             return before.get().offset();
         }
-        if (commit.memberId().isEmpty()) {
+        if (commit.getMemberId().isEmpty()) {
             markInUse.accept(name, decision);
         }
         // A commit that may not rewind could be a delayed one, so it does not replace a higher pending offset.
         transactions.discard(
                 name,
-                offset.partition(),
-                pending -> commit.allowRewind() || pending.offset().offset() <= position,
+                partition,
+                pending -> commit.getAllowRewind() || pending.offset().offset() <= position,
                 decision);
-        if (!before.equals(Optional.of(offset.committed()))) {
-            decision.emit(new CoordinatorRecord.OffsetRecord(name, offset.partition(), offset.committed()));
+        if (!before.equals(Optional.of(committed))) {
+            decision.emit(new CoordinatorRecord.OffsetRecord(name, partition, committed));
         }
         return position;
     }

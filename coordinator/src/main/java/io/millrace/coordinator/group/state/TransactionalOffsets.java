@@ -2,10 +2,11 @@ package io.millrace.coordinator.group.state;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.state.CoordinatorRecord.PendingOffset;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -51,17 +52,20 @@ final class TransactionalOffsets {
 
     /** Returns why the transaction cannot take these offsets, or empty if it can. */
     Optional<ApiError> check(GroupCommand.TransactionalCommit request) {
-        GroupTransactions known = table.transactions(request.group());
-        long number = request.transactionNumber();
-        if (number <= known.lastMarker(request.producerId())
-                || known.pendingOf(request.producerId()).stream().anyMatch(own -> own.transactionNumber() > number)) {
+        String group = request.getCommit().getGroup();
+        GroupTransactions known = table.transactions(group);
+        long number = request.getTransactionNumber();
+        if (number <= known.lastMarker(request.getProducerId())
+                || known.pendingOf(request.getProducerId()).stream()
+                        .anyMatch(own -> own.transactionNumber() > number)) {
             return Optional.of(new ApiError.InvalidTransactionState(
                     "", "the transaction ended before its offsets reached the group coordinator"));
         }
-        int overheadBytes = RECORD_OVERHEAD_BYTES + request.group().getBytes(UTF_8).length;
+        int overheadBytes = RECORD_OVERHEAD_BYTES + group.getBytes(UTF_8).length;
         long bytes = Stream.concat(
                         known.pending().stream().map(PendingOffset::offset),
-                        request.commit().offsets().stream().map(GroupCommand.PartitionOffset::committed))
+                        request.getCommit().getOffsetsList().stream()
+                                .map(offset -> OffsetAndMetadata.of(offset.getStored())))
                 .mapToLong(offset -> (long) overheadBytes + offset.metadata().getBytes(UTF_8).length)
                 .sum();
         return bytes > PENDING_BYTES_PER_GROUP_MAX
@@ -72,10 +76,10 @@ final class TransactionalOffsets {
 
     /** Adds offsets that have passed {@link #check}. Each outcome has the offset that a commit will leave. */
     GroupReply add(GroupCommand.TransactionalCommit request, DecisionBuilder decision) {
-        String group = request.group();
-        List<GroupReply.CommitOutcome> outcomes = new ArrayList<>();
-        for (GroupCommand.PartitionOffset offset : request.commit().offsets()) {
-            PartitionKey partition = offset.partition();
+        String group = request.getCommit().getGroup();
+        GroupReply.OffsetsCommitted.Builder committed = GroupReply.OffsetsCommitted.newBuilder();
+        for (GroupCommand.PartitionOffset offset : request.getCommit().getOffsetsList()) {
+            PartitionKey partition = GroupMessages.partitionOf(offset.getStored());
             long current = table.group(group)
                     .map(known -> known.offsets().get(partition))
                     .map(OffsetAndMetadata::offset)
@@ -83,39 +87,39 @@ final class TransactionalOffsets {
             long sequence = 0;
             for (PendingOffset earlier : table.transactions(group).pendingFor(partition)) {
                 sequence = Math.max(sequence, earlier.sequence() + 1);
-                if (earlier.producerId() == request.producerId()
-                        && earlier.transactionNumber() == request.transactionNumber()) {
+                if (earlier.producerId() == request.getProducerId()
+                        && earlier.transactionNumber() == request.getTransactionNumber()) {
                     current = earlier.offset().offset();
                 }
             }
-            if (request.commit().allowRewind() || offset.committed().offset() >= current) {
-                current = offset.committed().offset();
+            if (request.getCommit().getAllowRewind() || offset.getStored().getOffset() >= current) {
+                current = offset.getStored().getOffset();
                 decision.emit(new PendingOffset(
                         group,
-                        request.producerId(),
-                        request.transactionNumber(),
+                        request.getProducerId(),
+                        request.getTransactionNumber(),
                         partition,
-                        offset.committed(),
+                        OffsetAndMetadata.of(offset.getStored()),
                         sequence));
             }
-            outcomes.add(new GroupReply.CommitOutcome(Optional.of(current), Optional.empty()));
+            committed.addOutcomesBuilder().setOffset(current);
         }
-        return new GroupReply.OffsetsCommitted(outcomes);
+        return GroupReply.newBuilder().setOffsetsCommitted(committed).build();
     }
 
     /** Applies a marker. It does not create the group. */
     void end(GroupCommand.EndTransaction end, DecisionBuilder decision) {
-        String group = end.group();
-        if (end.transactionNumber() <= table.transactions(group).lastMarker(end.producerId())) {
+        String group = end.getGroup();
+        if (end.getTransactionNumber() <= table.transactions(group).lastMarker(end.getProducerId())) {
             return;
         }
-        for (PendingOffset own : table.transactions(group).pendingOf(end.producerId())) {
-            if (end.commit() && own.transactionNumber() == end.transactionNumber()) {
+        for (PendingOffset own : table.transactions(group).pendingOf(end.getProducerId())) {
+            if (end.getCommit() && own.transactionNumber() == end.getTransactionNumber()) {
                 discard(group, own.partition(), other -> other.sequence() < own.sequence(), decision);
                 decision.emit(new CoordinatorRecord.OffsetRecord(group, own.partition(), own.offset()));
             }
         }
-        var marker = new CoordinatorRecord.MarkerRecord(group, end.producerId(), end.transactionNumber());
+        var marker = new CoordinatorRecord.MarkerRecord(group, end.getProducerId(), end.getTransactionNumber());
         decision.emit(marker);
         remember(marker, decision.nowMillis);
         expire(decision);
@@ -141,14 +145,19 @@ final class TransactionalOffsets {
     }
 
     /** Returns the transactions that have pending offsets, as many as fit into a response. */
-    List<GroupReply.PendingTransaction> listPending() {
-        return table.transactions().stream()
+    GroupReply listPending() {
+        GroupReply.PendingListed.Builder listed = GroupReply.PendingListed.newBuilder();
+        table.transactions().stream()
                 .flatMap(group -> group.pending().stream())
-                .map(offset -> new GroupReply.PendingTransaction(
-                        offset.group(), offset.producerId(), offset.transactionNumber()))
+                .map(offset -> GroupReply.PendingTransaction.newBuilder()
+                        .setGroup(offset.group())
+                        .setProducerId(offset.producerId())
+                        .setTransactionNumber(offset.transactionNumber())
+                        .build())
                 .distinct()
                 .limit(LISTED_MAX)
-                .toList();
+                .forEach(listed::addTransactions);
+        return GroupReply.newBuilder().setPendingListed(listed).build();
     }
 
     /** Returns the partitions that have pending offsets, in order. */

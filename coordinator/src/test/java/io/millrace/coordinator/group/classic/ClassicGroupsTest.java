@@ -2,16 +2,16 @@ package io.millrace.coordinator.group.classic;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.IdSource;
-import io.millrace.coordinator.classic.ClassicCommand.Identity;
 import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.classic.ClassicFixtures;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
-import io.millrace.node.capacity.Owner;
-import io.millrace.protocol.Bytes;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +25,7 @@ class ClassicGroupsTest implements ClassicOutput {
 
     private final ClassicGroups groups = new ClassicGroups(3, DELAY_MILLIS);
     private final Map<Long, ClassicReply> replies = new HashMap<>();
-    private ClassicGroupMetadata stored = ClassicGroupMetadata.empty(0);
+    private ClassicGroupMetadata stored = ClassicGroupMetadata.getDefaultInstance();
     private String group = "g";
     private long nowMillis;
     private long lastRequest;
@@ -51,10 +51,8 @@ class ClassicGroupsTest implements ClassicOutput {
         advance(1);
 
         assertThat(replies).hasSize(3);
-        assertThat(stored.protocol()).isEqualTo("sticky");
-        assertThat(replies.get(first))
-                .isInstanceOfSatisfying(ClassicReply.Joined.class, joined -> assertThat(joined.members())
-                        .hasSize(3));
+        assertThat(stored.getProtocol()).isEqualTo("sticky");
+        assertThat(replies.get(first).getJoined().getMembersList()).hasSize(3);
         assertError(join("d", "", "other"), ClassicError.INCONSISTENT_GROUP_PROTOCOL);
         assertError(join("d", "", "range"), ClassicError.GROUP_MAX_SIZE_REACHED);
     }
@@ -67,8 +65,8 @@ class ClassicGroupsTest implements ClassicOutput {
         join("new", "", "p");
         advance(REBALANCE_MILLIS);
 
-        assertThat(stored.members()).extracting(ClassicMember::id).containsExactly("static", "new");
-        assertThat(stored.leader()).isEqualTo("new");
+        assertThat(stored.getMembersList()).extracting(ClassicMember::getId).containsExactly("static", "new");
+        assertThat(stored.getLeader()).isEqualTo("new");
     }
 
     @Test
@@ -76,31 +74,31 @@ class ClassicGroupsTest implements ClassicOutput {
         join("leader", "", "p");
         join("follower", "", "p");
         advance(DELAY_MILLIS);
-        long sync = send(new ClassicCommand.Sync(new Identity("follower", ""), 1, "", "", Map.of()));
+        long sync = send(ClassicFixtures.sync(ClassicMessages.identity("follower", ""), 1, "", "", Map.of()));
         advance(REBALANCE_MILLIS);
 
         assertError(sync, ClassicError.REBALANCE_IN_PROGRESS);
-        assertThat(stored.members()).extracting(ClassicMember::id).containsExactly("follower");
+        assertThat(stored.getMembersList()).extracting(ClassicMember::getId).containsExactly("follower");
     }
 
     @Test
     void aBatchLeaveHasAResultForEachMember() {
         long held = join("a", "", "p");
         join("b", "instance", "p");
-        long leave = send(new ClassicCommand.Leave(List.of(
-                new Identity("a", ""),
-                new Identity("old", "instance"),
-                new Identity("", "instance"),
-                new Identity("x", ""))));
+        long leave = send(ClassicMessages.leave(List.of(
+                ClassicMessages.identity("a", ""),
+                ClassicMessages.identity("old", "instance"),
+                ClassicMessages.identity("", "instance"),
+                ClassicMessages.identity("x", ""))));
 
         assertThat(replies.get(leave))
-                .isEqualTo(new ClassicReply.Left(List.of(
+                .isEqualTo(ClassicMessages.left(List.of(
                         ClassicError.NONE,
                         ClassicError.FENCED_INSTANCE_ID,
                         ClassicError.NONE,
                         ClassicError.UNKNOWN_MEMBER_ID)));
         assertError(held, ClassicError.UNKNOWN_MEMBER_ID);
-        assertThat(stored.phase()).isEqualTo(Phase.EMPTY);
+        assertThat(stored.getPhase()).isEqualTo(Phase.EMPTY);
         assertThat(groups.nextDeadlineMillis()).isEmpty();
     }
 
@@ -137,13 +135,13 @@ class ClassicGroupsTest implements ClassicOutput {
     @Test
     void truncatedAssignmentsAreMalformed() {
         var topics = List.of(new ConsumerProtocol.AssignedTopic("t", List.of(1, 2)));
-        Bytes encoded = ConsumerProtocol.writeAssignment(topics);
+        ByteString encoded = ConsumerProtocol.writeAssignment(topics);
 
         assertThat(ConsumerProtocol.assignment(encoded)).contains(topics);
         for (int size = 0; size < encoded.size() - Integer.BYTES; size++) {
-            assertThat(ConsumerProtocol.assignment(encoded.slice(0, size))).isEmpty();
+            assertThat(ConsumerProtocol.assignment(encoded.substring(0, size))).isEmpty();
         }
-        assertThat(ConsumerProtocol.subscription(Bytes.wrap(new byte[] {0, 0, 127, -1, -1, -1})))
+        assertThat(ConsumerProtocol.subscription(ByteString.copyFrom(new byte[] {0, 0, 127, -1, -1, -1})))
                 .isEmpty();
     }
 
@@ -153,17 +151,18 @@ class ClassicGroupsTest implements ClassicOutput {
                 instanceId,
                 IdSource.GENERATED,
                 Stream.of(protocols)
-                        .map(name -> new ClassicMember.Protocol(name, Bytes.EMPTY))
+                        .map(name -> ClassicFixtures.protocol(name, ByteString.EMPTY))
                         .toList());
     }
 
     private long join(String id, IdSource source, int metadataBytes) {
-        return join(id, "", source, List.of(new ClassicMember.Protocol("p", Bytes.wrap(new byte[metadataBytes]))));
+        return join(
+                id, "", source, List.of(ClassicFixtures.protocol("p", ByteString.copyFrom(new byte[metadataBytes]))));
     }
 
     private long join(String id, String instanceId, IdSource source, List<ClassicMember.Protocol> protocols) {
-        return send(new ClassicCommand.Join(
-                new ClassicMember(id, instanceId, "", "", SESSION_MILLIS, REBALANCE_MILLIS, protocols, Owner.NONE),
+        return send(ClassicFixtures.join(
+                ClassicFixtures.member(id, instanceId, "", "", SESSION_MILLIS, REBALANCE_MILLIS, protocols),
                 source,
                 "consumer",
                 true));
@@ -180,6 +179,6 @@ class ClassicGroupsTest implements ClassicOutput {
     }
 
     private void assertError(long request, ClassicError error) {
-        assertThat(replies.get(request)).isEqualTo(new ClassicReply.Status(error));
+        assertThat(replies.get(request)).isEqualTo(ClassicMessages.status(error));
     }
 }

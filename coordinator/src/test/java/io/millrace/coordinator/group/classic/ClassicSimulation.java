@@ -1,12 +1,14 @@
 package io.millrace.coordinator.group.classic;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
 import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.classic.ClassicFixtures;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
-import io.millrace.protocol.Bytes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -36,7 +38,7 @@ final class ClassicSimulation implements ClassicOutput {
     record Response(@Nullable ClassicReply reply, String offeredId) {}
 
     /** The assignments that a leader computed, by slot. */
-    record Proposal(int generation, Map<String, Bytes> assignments) {}
+    record Proposal(int generation, Map<String, ByteString> assignments) {}
 
     private record Event(long atMillis, long order, Runnable action) {}
 
@@ -58,7 +60,7 @@ final class ClassicSimulation implements ClassicOutput {
     private boolean faults = true;
 
     private ClassicGroups coordinator = new ClassicGroups(100, 200);
-    private ClassicGroupMetadata written = ClassicGroupMetadata.empty(0);
+    private ClassicGroupMetadata written = ClassicGroupMetadata.getDefaultInstance();
     private ClassicGroupMetadata committed = written;
     private final ArrayDeque<Uncommitted> writeQueue = new ArrayDeque<>();
     private final List<Uncommitted> decidedResponses = new ArrayList<>();
@@ -96,7 +98,7 @@ final class ClassicSimulation implements ClassicOutput {
         check(requireConverged() == generation, () -> "the restart of a static member rebalanced the group");
         members.forEach(member -> member.running = false);
         runFor(SETTLE_MILLIS);
-        check(committed.phase() == Phase.EMPTY, () -> "crashed members did not expire");
+        check(committed.getPhase() == Phase.EMPTY, () -> "crashed members did not expire");
         check(unanswered.isEmpty(), () -> "requests without a response: " + undecided);
         return proposalByGeneration.size();
     }
@@ -127,10 +129,10 @@ final class ClassicSimulation implements ClassicOutput {
         List<SimulatedClassicMember> running =
                 members.stream().filter(member -> member.running).toList();
         check(
-                committed.phase() == Phase.STABLE
-                        && committed.members().size() == running.size()
+                committed.getPhase() == Phase.STABLE
+                        && committed.getMembersList().size() == running.size()
                         && running.stream()
-                                .allMatch(member -> member.stable && member.generation == committed.generation()),
+                                .allMatch(member -> member.stable && member.generation == committed.getGeneration()),
                 () -> "the group did not become stable");
         List<Integer> owned = running.stream()
                 .flatMap(member -> member.owned.stream())
@@ -141,7 +143,7 @@ final class ClassicSimulation implements ClassicOutput {
                         .boxed()
                         .toList()),
                 () -> "the members own " + owned);
-        return committed.generation();
+        return committed.getGeneration();
     }
 
     // Time and network.
@@ -183,7 +185,7 @@ final class ClassicSimulation implements ClassicOutput {
     private void tick() {
         after(25, this::tick);
         if (coordinator.nextDeadlineMillis().orElse(Long.MAX_VALUE) <= nowMillis
-                && !(bug == ClassicBug.NO_TIMEOUTS && written.generation() > 0)) {
+                && !(bug == ClassicBug.NO_TIMEOUTS && written.getGeneration() > 0)) {
             coordinator.expire(nowMillis, this);
             endDecision();
         }
@@ -196,35 +198,36 @@ final class ClassicSimulation implements ClassicOutput {
     }
 
     void handle(long id, ClassicCommand sent) {
-        ClassicCommand command = bug == ClassicBug.SYNC_IGNORES_GENERATION && sent instanceof ClassicCommand.Sync sync
-                ? new ClassicCommand.Sync(sync.sender(), written.generation(), "", "", sync.assignments())
+        ClassicCommand.Sync sync = sent.getSync();
+        ClassicCommand command = bug == ClassicBug.SYNC_IGNORES_GENERATION && sent.hasSync()
+                ? ClassicFixtures.sync(sync.getSender(), written.getGeneration(), "", "", sync.getAssignmentsMap())
                 : sent;
         undecided.put(id, command);
-        coordinator.handle(GROUP, written.generation(), id, command, nowMillis, this);
+        coordinator.handle(GROUP, written.getGeneration(), id, command, nowMillis, this);
         endDecision();
     }
 
     void commit(long id, Identity sender, int generation, List<Integer> partitions) {
-        undecided.put(id, new ClassicCommand.Heartbeat(sender, generation));
-        int checked = bug == ClassicBug.COMMIT_IGNORES_GENERATION ? written.generation() : generation;
+        undecided.put(id, ClassicFixtures.heartbeat(sender, generation));
+        int checked = bug == ClassicBug.COMMIT_IGNORES_GENERATION ? written.getGeneration() : generation;
         ClassicError error = coordinator.checkCommit(GROUP, sender, checked, nowMillis);
         if (error == ClassicError.NONE
                 || (bug == ClassicBug.COMMIT_IGNORES_FENCING && error == ClassicError.FENCED_INSTANCE_ID)) {
             writeQueue.add(new Uncommitted(
                     true, () -> partitions.forEach(partition -> checkCommitter(partition, sender, generation))));
         }
-        respond(id, new ClassicReply.Status(error));
+        respond(id, ClassicMessages.status(error));
         endDecision();
     }
 
     @Override
     public void store(String group, ClassicGroupMetadata metadata) {
-        boolean stable = metadata.phase() == Phase.STABLE;
+        boolean stable = metadata.getPhase() == Phase.STABLE;
         boolean skipped =
                 switch (bug) {
-                    case GENERATION_NOT_STORED -> !stable && metadata.phase() != Phase.EMPTY;
+                    case GENERATION_NOT_STORED -> !stable && metadata.getPhase() != Phase.EMPTY;
                     case ASSIGNMENT_NOT_STORED -> stable;
-                    case REPLACEMENT_NOT_STORED -> stable && written.phase() == Phase.STABLE;
+                    case REPLACEMENT_NOT_STORED -> stable && written.getPhase() == Phase.STABLE;
                     default -> false;
                 };
         written = metadata;
@@ -238,8 +241,7 @@ final class ClassicSimulation implements ClassicOutput {
         ClassicCommand command = Objects.requireNonNull(undecided.remove(id), "a second response");
         decidedResponses.add(new Uncommitted(false, () -> {
             checkReply(command, reply);
-            String offeredId =
-                    command instanceof ClassicCommand.Join join ? join.member().id() : "";
+            String offeredId = command.getJoin().getMember().getId();
             Objects.requireNonNull(unanswered.remove(id)).accept(new Response(reply, offeredId));
         }));
     }
@@ -276,56 +278,63 @@ final class ClassicSimulation implements ClassicOutput {
         check(
                 bug != ClassicBug.NONE
                         || (live == null
-                                ? committed.phase() == Phase.EMPTY
-                                : live.phase() == Phase.PREPARING_REBALANCE
-                                        ? committed.phase() == live.phase()
-                                                && committed.generation() == live.generation()
+                                ? committed.getPhase() == Phase.EMPTY
+                                : live.getPhase() == Phase.PREPARING_REBALANCE
+                                        ? committed.getPhase() == live.getPhase()
+                                                && committed.getGeneration() == live.getGeneration()
                                         : committed.equals(live)),
                 () -> "the log differs from the live state " + live);
     }
 
     private void checkReply(ClassicCommand command, ClassicReply reply) {
-        if (reply instanceof ClassicReply.Joined joined && !joined.members().isEmpty()) {
-            List<String> slots = joined.members().stream()
-                    .map(member -> SimulatedClassicMember.slot(member.memberId(), member.instanceId()))
+        if (reply.hasJoined() && !reply.getJoined().getMembersList().isEmpty()) {
+            List<String> slots = reply.getJoined().getMembersList().stream()
+                    .map(member -> SimulatedClassicMember.slot(member.getMemberId(), member.getInstanceId()))
                     .sorted()
                     .toList();
             check(
-                    slots.equals(slotsByGeneration.computeIfAbsent(joined.generation(), generation -> slots)),
-                    () -> "generation " + joined.generation() + " has two sets of members");
-        } else if (reply instanceof ClassicReply.Synced synced && command instanceof ClassicCommand.Sync sync) {
-            check(!synced.assignment().isEmpty(), () -> sync.sender() + " lost its assignment");
-            Integer number = SimulatedClassicMember.numbers(synced.assignment()).get(0);
+                    slots.equals(
+                            slotsByGeneration.computeIfAbsent(reply.getJoined().getGeneration(), generation -> slots)),
+                    () -> "generation " + reply.getJoined().getGeneration() + " has two sets of members");
+        } else if (reply.hasSynced() && command.hasSync()) {
+            check(
+                    !reply.getSynced().getAssignment().isEmpty(),
+                    () -> command.getSync().getSender() + " lost its assignment");
+            Integer number = SimulatedClassicMember.numbers(reply.getSynced().getAssignment())
+                    .get(0);
             Proposal proposal = proposals.get(number);
             String slot = SimulatedClassicMember.slot(
-                    sync.sender().memberId(), sync.sender().instanceId());
+                    command.getSync().getSender().getMemberId(),
+                    command.getSync().getSender().getInstanceId());
             check(
-                    proposal.generation() == sync.generation()
+                    proposal.generation() == command.getSync().getGeneration()
                             && Objects.equals(
-                                    synced.assignment(), proposal.assignments().get(slot)),
-                    () -> sync.sender() + " received an assignment that was not meant for it");
+                                    reply.getSynced().getAssignment(),
+                                    proposal.assignments().get(slot)),
+                    () -> command.getSync().getSender() + " received an assignment that was not meant for it");
             check(
-                    number.equals(proposalByGeneration.computeIfAbsent(sync.generation(), generation -> number)),
-                    () -> "generation " + sync.generation() + " has two assignments");
+                    number.equals(proposalByGeneration.computeIfAbsent(
+                            command.getSync().getGeneration(), generation -> number)),
+                    () -> "generation " + command.getSync().getGeneration() + " has two assignments");
         }
     }
 
     /** In log order, a partition's committers never go back to an earlier generation or a replaced incarnation. */
     private void checkCommitter(int partition, Identity sender, int generation) {
-        String slot = SimulatedClassicMember.slot(sender.memberId(), sender.instanceId());
+        String slot = SimulatedClassicMember.slot(sender.getMemberId(), sender.getInstanceId());
         Committer last = lastCommitters.get(partition);
         if (last == null || last.generation() < generation) {
             last = new Committer(generation, slot, new ArrayList<>());
             lastCommitters.put(partition, last);
         }
         List<String> ids = last.memberIds();
-        if (!ids.contains(sender.memberId())) {
-            ids.add(sender.memberId());
+        if (!ids.contains(sender.getMemberId())) {
+            ids.add(sender.getMemberId());
         }
         check(
                 last.generation() == generation
                         && last.slot().equals(slot)
-                        && ids.get(ids.size() - 1).equals(sender.memberId()),
+                        && ids.get(ids.size() - 1).equals(sender.getMemberId()),
                 () -> sender + " committed partition " + partition + " after its successor");
     }
 

@@ -1,13 +1,15 @@
 package io.millrace.coordinator.group.classic;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.IdSource;
 import io.millrace.coordinator.classic.ClassicCommand.Identity;
 import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.classic.ClassicFixtures;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
-import io.millrace.node.capacity.Owner;
-import io.millrace.protocol.Bytes;
+import io.millrace.coordinator.group.state.GroupFixtures;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -54,25 +56,25 @@ final class SimulatedClassicMember {
         return instanceId.isEmpty() ? memberId : instanceId;
     }
 
-    static List<Integer> numbers(Bytes bytes) {
-        return Arrays.stream(bytes.toUtf8().split(",", -1))
+    static List<Integer> numbers(ByteString bytes) {
+        return Arrays.stream(bytes.toStringUtf8().split(",", -1))
                 .filter(number -> !number.isEmpty())
                 .map(Integer::valueOf)
                 .toList();
     }
 
-    private static Bytes bytes(List<Integer> numbers) {
-        return Bytes.utf8(numbers.stream().map(String::valueOf).collect(Collectors.joining(",")));
+    private static ByteString bytes(List<Integer> numbers) {
+        return ByteString.copyFromUtf8(numbers.stream().map(String::valueOf).collect(Collectors.joining(",")));
     }
 
     void leave() {
         running = false;
         Identity self = identity();
-        world.send(id -> world.handle(id, new ClassicCommand.Leave(List.of(self))), reply -> {});
+        world.send(id -> world.handle(id, ClassicMessages.leave(List.of(self))), reply -> {});
     }
 
     private Identity identity() {
-        return new Identity(memberId, instanceId);
+        return ClassicMessages.identity(memberId, instanceId);
     }
 
     private void join() {
@@ -80,37 +82,42 @@ final class SimulatedClassicMember {
         if (!cooperative) {
             owned.clear();
         }
-        Bytes subscription = bytes(List.copyOf(owned));
+        ByteString subscription = bytes(List.copyOf(owned));
         List<ClassicMember.Protocol> protocols = (oldClient ? List.of("old", "new") : List.of("new", "old"))
                 .stream()
-                        .map(name -> new ClassicMember.Protocol(name, subscription))
+                        .map(name -> ClassicFixtures.protocol(name, subscription))
                         .toList();
         String knownId = memberId;
         IdSource source = !knownId.isEmpty() ? IdSource.CLIENT : oldClient ? IdSource.GENERATED : IdSource.OFFERED;
         call(REBALANCE_MILLIS + 500, this::join, this::onJoined, id -> {
             String joiningId = knownId.isEmpty() ? "member-" + id : knownId;
-            ClassicMember member = new ClassicMember(
-                    joiningId, instanceId, "c", "h", SESSION_MILLIS, REBALANCE_MILLIS, protocols, Owner.NONE);
-            world.handle(id, new ClassicCommand.Join(member, source, "consumer", !oldClient));
+            ClassicMember member = ClassicFixtures.member(
+                    joiningId, instanceId, "c", "h", SESSION_MILLIS, REBALANCE_MILLIS, protocols);
+            world.handle(id, ClassicFixtures.join(member, source, "consumer", !oldClient));
         });
     }
 
     private void onJoined(ClassicSimulation.Response response) {
-        ClassicReply.Joined joined = (ClassicReply.Joined) Objects.requireNonNull(response.reply());
-        memberId = joined.memberId();
-        generation = joined.generation();
-        boolean assigns = joined.leader().equals(memberId) && !joined.skipAssignment();
-        ClassicCommand.Sync sync = new ClassicCommand.Sync(
-                identity(), generation, "consumer", joined.protocol(), assigns ? assign(joined.members()) : Map.of());
+        ClassicReply.Joined joined =
+                GroupFixtures.expect(Objects.requireNonNull(response.reply()), ClassicReply.Joined.class);
+        memberId = joined.getMemberId();
+        generation = joined.getGeneration();
+        boolean assigns = joined.getLeader().equals(memberId) && !joined.getSkipAssignment();
+        ClassicCommand sync = ClassicFixtures.sync(
+                identity(),
+                generation,
+                "consumer",
+                joined.getProtocol(),
+                assigns ? assign(joined.getMembersList()) : Map.of());
         call(REBALANCE_MILLIS, this::join, this::onSynced, id -> world.handle(id, sync));
     }
 
     /** Assigns round-robin. A partition that another member still owns is withheld until the next rebalance. */
-    private Map<String, Bytes> assign(List<ClassicReply.Subscription> subscriptions) {
+    private Map<String, ByteString> assign(List<ClassicReply.Subscription> subscriptions) {
         List<ClassicReply.Subscription> members = new ArrayList<>(subscriptions);
-        members.sort(Comparator.comparing(member -> slot(member.memberId(), member.instanceId())));
-        Map<String, Bytes> byMemberId = new HashMap<>();
-        Map<String, Bytes> bySlot = new HashMap<>();
+        members.sort(Comparator.comparing(member -> slot(member.getMemberId(), member.getInstanceId())));
+        Map<String, ByteString> byMemberId = new HashMap<>();
+        Map<String, ByteString> bySlot = new HashMap<>();
         for (int i = 0; i < members.size(); i++) {
             ClassicReply.Subscription member = members.get(i);
             List<Integer> assignment = new ArrayList<>(List.of(world.proposals.size()));
@@ -118,19 +125,21 @@ final class SimulatedClassicMember {
                 Integer wanted = partition;
                 if (members.stream()
                         .noneMatch(other -> !other.equals(member)
-                                && numbers(other.metadata()).contains(wanted))) {
+                                && numbers(other.getMetadata()).contains(wanted))) {
                     assignment.add(partition);
                 }
             }
-            byMemberId.put(member.memberId(), bytes(assignment));
-            bySlot.put(slot(member.memberId(), member.instanceId()), bytes(assignment));
+            byMemberId.put(member.getMemberId(), bytes(assignment));
+            bySlot.put(slot(member.getMemberId(), member.getInstanceId()), bytes(assignment));
         }
         world.proposals.add(new ClassicSimulation.Proposal(generation, bySlot));
         return byMemberId;
     }
 
     private void onSynced(ClassicSimulation.Response response) {
-        List<Integer> numbers = numbers(((ClassicReply.Synced) Objects.requireNonNull(response.reply())).assignment());
+        List<Integer> numbers =
+                numbers(GroupFixtures.expect(Objects.requireNonNull(response.reply()), ClassicReply.Synced.class)
+                        .getAssignment());
         List<Integer> assigned = numbers.subList(1, numbers.size());
         boolean revoked = owned.retainAll(assigned);
         owned.addAll(assigned);
@@ -148,7 +157,7 @@ final class SimulatedClassicMember {
         List<Integer> partitions = List.copyOf(owned);
         Consumer<Long> request = world.random.nextBoolean()
                 ? id -> world.commit(id, self, sentGeneration, partitions)
-                : id -> world.handle(id, new ClassicCommand.Heartbeat(self, sentGeneration));
+                : id -> world.handle(id, ClassicFixtures.heartbeat(self, sentGeneration));
         call(400, this::poll, response -> later(200, this::poll), request);
     }
 
@@ -169,8 +178,8 @@ final class SimulatedClassicMember {
             attempt++;
             if (response.reply() == null) { // NOT_COORDINATOR
                 later(50, retry);
-            } else if (response.reply() instanceof ClassicReply.Status status && status.error() != ClassicError.NONE) {
-                onError(status.error(), response.offeredId());
+            } else if (response.reply().hasStatus() && response.reply().getStatus() != ClassicError.NONE) {
+                onError(response.reply().getStatus(), response.offeredId());
             } else {
                 onSuccess.accept(response);
             }

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.state.SimulatedMembers.InvariantViolation;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -90,9 +92,11 @@ final class GroupSimulation implements SimulatedMembers.Environment {
 
     @Override
     public void deliver(GroupCommand command, Consumer<GroupReply> replyTo) {
-        if ((command instanceof GroupCommand.Heartbeat heartbeat && isolatedMembers.contains(heartbeat.memberId()))
-                || (command instanceof GroupCommand.ConsumerHeartbeat consumer
-                        && isolatedMembers.contains(consumer.memberId()))) {
+        if ((command.hasHeartbeat()
+                        && isolatedMembers.contains(command.getHeartbeat().getMemberId()))
+                || (command.hasConsumerHeartbeat()
+                        && isolatedMembers.contains(
+                                command.getConsumerHeartbeat().getMemberId()))) {
             deposed.ifPresent(old -> old.handle(command, replyTo));
         } else {
             deposed.filter(old -> random.nextInt(3) == 0).orElse(coordinator).handle(command, replyTo);

@@ -2,11 +2,14 @@ package io.millrace.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.HeartbeatResponse;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -70,66 +73,68 @@ class GroupStateMachineTest {
     }
 
     private GroupReply join(String member, MemberSettings membership) {
-        return handle(new GroupCommand.Heartbeat(G, member, 0, Optional.of(membership), Set.of()));
+        return handle(GroupFixtures.heartbeat(G, member, 0, Optional.of(membership), Set.of()));
     }
 
     private GroupReply heartbeat(String member, long epoch, Collection<PartitionKey> owned) {
-        return handle(new GroupCommand.Heartbeat(G, member, epoch, Optional.empty(), new TreeSet<>(owned)));
+        return handle(GroupFixtures.heartbeat(G, member, epoch, Optional.empty(), new TreeSet<>(owned)));
     }
 
     private GroupReply commit(String member, long epoch, int partition, long offset, boolean allowRewind) {
-        return handle(new GroupCommand.Commit(
+        return handle(GroupFixtures.commit(
                 G,
                 member,
                 epoch,
-                List.of(new GroupCommand.PartitionOffset(p(partition), "t", new OffsetAndMetadata(offset, "x"))),
+                List.of(GroupMessages.partitionOffset(p(partition), "t", new OffsetAndMetadata(offset, "x"))),
                 allowRewind));
     }
 
-    private static GroupReply.Assigned assigned(GroupReply reply) {
-        return (GroupReply.Assigned) reply;
+    private static HeartbeatResponse assigned(GroupReply reply) {
+        return GroupFixtures.expect(reply, HeartbeatResponse.class);
     }
 
     private static ApiError errorOf(GroupReply reply) {
-        return ((GroupReply.Rejected) reply).error();
+        return GroupFixtures.errorOf(reply);
     }
 
     private static GroupReply.CommitOutcome outcome(GroupReply reply) {
-        return ((GroupReply.OffsetsCommitted) reply).outcomes().get(0);
+        return GroupFixtures.expect(reply, GroupReply.OffsetsCommitted.class)
+                .getOutcomesList()
+                .get(0);
     }
 
     @Test
     void onlyMovedPartitionsAreRevokedAndAreGrantedAfterRelease() {
-        GroupReply.Assigned alone = assigned(join("a", of("t")));
-        assertThat(alone.assignment()).containsExactly(p(0), p(1), p(2), p(3));
+        HeartbeatResponse alone = assigned(join("a", of("t")));
+        assertThat(GroupFixtures.assignment(alone)).containsExactly(p(0), p(1), p(2), p(3));
 
-        assertThat(assigned(join("b", of("t"))).assignment()).isEmpty();
-        GroupReply.Assigned half = assigned(heartbeat("a", alone.memberEpoch(), alone.assignment()));
-        assertThat(half.memberEpoch()).isGreaterThan(alone.memberEpoch());
-        assertThat(half.assignment()).hasSize(2).isSubsetOf(alone.assignment());
+        assertThat(GroupFixtures.assignment(assigned(join("b", of("t"))))).isEmpty();
+        HeartbeatResponse half = assigned(heartbeat("a", alone.getMemberEpoch(), GroupFixtures.assignment(alone)));
+        assertThat(half.getMemberEpoch()).isGreaterThan(alone.getMemberEpoch());
+        assertThat(GroupFixtures.assignment(half)).hasSize(2).isSubsetOf(GroupFixtures.assignment(alone));
 
-        GroupReply.Assigned b = assigned(heartbeat("b", 2, List.of()));
-        assertThat(b.assignment()).isEmpty();
-        heartbeat("a", half.memberEpoch(), half.assignment());
-        b = assigned(heartbeat("b", b.memberEpoch(), List.of()));
-        List<PartitionKey> all = new ArrayList<>(b.assignment());
-        all.addAll(half.assignment());
-        assertThat(all).containsExactlyInAnyOrderElementsOf(alone.assignment());
+        HeartbeatResponse b = assigned(heartbeat("b", 2, List.of()));
+        assertThat(GroupFixtures.assignment(b)).isEmpty();
+        heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(half));
+        b = assigned(heartbeat("b", b.getMemberEpoch(), List.of()));
+        List<PartitionKey> all = new ArrayList<>(GroupFixtures.assignment(b));
+        all.addAll(GroupFixtures.assignment(half));
+        assertThat(all).containsExactlyInAnyOrderElementsOf(GroupFixtures.assignment(alone));
     }
 
     @Test
     void staleHeartbeatDoesNotReleaseLaterGrant() {
-        GroupReply.Assigned a = assigned(join("a", of("t")));
+        HeartbeatResponse a = assigned(join("a", of("t")));
         join("b", of("t"));
-        GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
-        heartbeat("a", half.memberEpoch(), half.assignment());
-        handle(new GroupCommand.Leave(G, "b", false));
-        GroupReply.Assigned whole = assigned(heartbeat("a", half.memberEpoch(), half.assignment()));
-        assertThat(whole.assignment()).hasSize(4);
+        HeartbeatResponse half = assigned(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a)));
+        heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(half));
+        handle(GroupFixtures.leave(G, "b", false));
+        HeartbeatResponse whole = assigned(heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(half)));
+        assertThat(GroupFixtures.assignment(whole)).hasSize(4);
         join("c", of("t")); // two partitions are revoked again
 
         // Member a sent this heartbeat before it learned that it owns all partitions again.
-        heartbeat("a", half.memberEpoch(), half.assignment());
+        heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(half));
 
         assertThat(machine.table()
                         .group(G)
@@ -142,10 +147,10 @@ class GroupStateMachineTest {
     @Test
     void unknownOrInvalidRequestsAreRejected() {
         assertThat(errorOf(heartbeat("a", 3, List.of()))).isEqualTo(new ApiError.UnknownMember(G, "a"));
-        assertThat(errorOf(handle(new GroupCommand.Describe(G)))).isEqualTo(new ApiError.UnknownGroup(G));
-        assertThat(errorOf(handle(new GroupCommand.Delete(G)))).isEqualTo(new ApiError.UnknownGroup(G));
+        assertThat(errorOf(handle(GroupFixtures.describe(G)))).isEqualTo(new ApiError.UnknownGroup(G));
+        assertThat(errorOf(handle(GroupFixtures.delete(G)))).isEqualTo(new ApiError.UnknownGroup(G));
         assertThat(errorOf(commit("a", 1, 0, 5, false))).isEqualTo(new ApiError.UnknownMember(G, "a"));
-        assertThat(errorOf(handle(new GroupCommand.Heartbeat(G, "a", 0, Optional.empty(), Set.of()))))
+        assertThat(errorOf(handle(GroupFixtures.heartbeat(G, "a", 0, Optional.empty(), Set.of()))))
                 .isInstanceOf(ApiError.InvalidRequest.class);
         assertThat(errorOf(join("a", matching("(")))).isInstanceOf(ApiError.InvalidRequest.class);
         assertThat(errorOf(join("a", matching("((a{1000}){1000}){1000}")))).isInstanceOf(ApiError.InvalidRequest.class);
@@ -157,7 +162,7 @@ class GroupStateMachineTest {
         join("a", of("t"));
         assertThat(errorOf(commit("a", 0, 0, 5, false))).isInstanceOf(ApiError.FencedMemberEpoch.class);
         assertThat(errorOf(commit("", 0, 0, 5, false))).isEqualTo(new ApiError.GroupNotEmpty(G, 1));
-        assertThat(errorOf(handle(new GroupCommand.Delete(G)))).isEqualTo(new ApiError.GroupNotEmpty(G, 1));
+        assertThat(errorOf(handle(GroupFixtures.delete(G)))).isEqualTo(new ApiError.GroupNotEmpty(G, 1));
         for (String other : List.of("b", "c", "d", "e")) {
             join(other, of("t"));
         }
@@ -170,68 +175,75 @@ class GroupStateMachineTest {
             handle(joinOf(group));
         }
         assertThat(errorOf(handle(joinOf("d")))).isEqualTo(new ApiError.TooManyGroups("d", 3));
-        assertThat(errorOf(handle(new GroupCommand.Commit("d", "", 0, List.of(), false))))
+        assertThat(errorOf(handle(GroupFixtures.commit("d", "", 0, List.of(), false))))
                 .isEqualTo(new ApiError.TooManyGroups("d", 3));
-        assertThat(handle(new GroupCommand.Heartbeat("a", "n", 0, Optional.of(of("t")), Set.of())))
-                .isInstanceOf(GroupReply.Assigned.class);
-        handle(new GroupCommand.Leave("b", "m", false));
-        handle(new GroupCommand.Delete("b"));
-        assertThat(handle(joinOf("d"))).isInstanceOf(GroupReply.Assigned.class);
+        assertThat(handle(GroupFixtures.heartbeat("a", "n", 0, Optional.of(of("t")), Set.of())))
+                .matches(GroupReply::hasAssigned);
+        handle(GroupFixtures.leave("b", "m", false));
+        handle(GroupFixtures.delete("b"));
+        assertThat(handle(joinOf("d"))).matches(GroupReply::hasAssigned);
     }
 
     private static GroupCommand joinOf(String group) {
-        return new GroupCommand.Heartbeat(group, "m", 0, Optional.of(of("t")), Set.of());
+        return GroupFixtures.heartbeat(group, "m", 0, Optional.of(of("t")), Set.of());
     }
 
     @Test
     void staleMemberEpochIsFenced() {
-        GroupReply.Assigned first = assigned(join("a", of("t")));
+        HeartbeatResponse first = assigned(join("a", of("t")));
         join("b", of("t"));
-        GroupReply.Assigned second = assigned(heartbeat("a", first.memberEpoch(), first.assignment()));
-        heartbeat("a", second.memberEpoch(), second.assignment());
+        HeartbeatResponse second = assigned(heartbeat("a", first.getMemberEpoch(), GroupFixtures.assignment(first)));
+        heartbeat("a", second.getMemberEpoch(), GroupFixtures.assignment(second));
 
-        assertThat(errorOf(heartbeat("a", first.memberEpoch(), first.assignment())))
+        assertThat(errorOf(heartbeat("a", first.getMemberEpoch(), GroupFixtures.assignment(first))))
                 .isInstanceOf(ApiError.FencedMemberEpoch.class);
     }
 
     @Test
     void commitRequiresOwnershipInGivenEpoch() {
-        GroupReply.Assigned a = assigned(join("a", of("t")));
-        GroupReply.Assigned b = assigned(join("b", of("t")));
-        assertThat(outcome(commit("a", a.memberEpoch(), 3, 5, false)).offset()).contains(5L);
+        HeartbeatResponse a = assigned(join("a", of("t")));
+        HeartbeatResponse b = assigned(join("b", of("t")));
+        assertThat(GroupFixtures.offsetOf(outcome(commit("a", a.getMemberEpoch(), 3, 5, false))))
+                .contains(5L);
 
-        GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
-        int moving = a.assignment().stream()
-                .filter(one -> !half.assignment().contains(one))
+        HeartbeatResponse half = assigned(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a)));
+        int moving = GroupFixtures.assignment(a).stream()
+                .filter(one -> !GroupFixtures.assignment(half).contains(one))
                 .findFirst()
                 .orElseThrow()
                 .partition();
-        assertThat(outcome(commit("b", b.memberEpoch(), moving, 1, false)).error())
+        assertThat(GroupFixtures.errorOf(outcome(commit("b", b.getMemberEpoch(), moving, 1, false))))
                 .contains(new ApiError.PartitionNotOwned(G, "b", "t", moving));
         // Allowed before the release, and with the old epoch for a partition that it still owns.
-        assertThat(outcome(commit("a", half.memberEpoch(), moving, 6, false)).offset())
+        assertThat(GroupFixtures.offsetOf(outcome(commit("a", half.getMemberEpoch(), moving, 6, false))))
                 .contains(6L);
-        assertThat(outcome(commit("a", a.memberEpoch(), half.assignment().get(0).partition(), 7, false))
-                        .offset())
+        assertThat(GroupFixtures.offsetOf(outcome(commit(
+                        "a",
+                        a.getMemberEpoch(),
+                        GroupFixtures.assignment(half).get(0).partition(),
+                        7,
+                        false))))
                 .contains(7L);
-        heartbeat("a", half.memberEpoch(), half.assignment());
-        assertThat(outcome(commit("a", half.memberEpoch(), moving, 8, false)).error())
+        heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(half));
+        assertThat(GroupFixtures.errorOf(outcome(commit("a", half.getMemberEpoch(), moving, 8, false))))
                 .isPresent();
         // Member b owns the partition now, but did not in that epoch.
-        assertThat(outcome(commit("b", b.memberEpoch(), moving, 8, false)).error())
+        assertThat(GroupFixtures.errorOf(outcome(commit("b", b.getMemberEpoch(), moving, 8, false))))
                 .isPresent();
-        long now = assigned(heartbeat("b", b.memberEpoch(), List.of())).memberEpoch();
-        assertThat(outcome(commit("b", now, moving, 8, false)).offset()).contains(8L);
+        long now = assigned(heartbeat("b", b.getMemberEpoch(), List.of())).getMemberEpoch();
+        assertThat(GroupFixtures.offsetOf(outcome(commit("b", now, moving, 8, false))))
+                .contains(8L);
     }
 
     @Test
     void offsetIsRewoundOnlyIfAllowed() {
-        assertThat(outcome(commit("", 0, 0, 5, false)).offset()).contains(5L);
-        assertThat(outcome(commit("", 0, 0, 3, false)).offset()).contains(5L);
-        assertThat(outcome(commit("", 0, 0, 3, true)).offset()).contains(3L);
-        GroupReply.Offsets offsets = (GroupReply.Offsets) handle(new GroupCommand.FetchOffsets(G, "", 0));
-        assertThat(offsets.offsets()).containsExactly(new GroupReply.OffsetEntry(p(0), new OffsetAndMetadata(3, "x")));
-        assertThat(offsets.topicNames()).containsEntry(7L, "t");
+        assertThat(GroupFixtures.offsetOf(outcome(commit("", 0, 0, 5, false)))).contains(5L);
+        assertThat(GroupFixtures.offsetOf(outcome(commit("", 0, 0, 3, false)))).contains(5L);
+        assertThat(GroupFixtures.offsetOf(outcome(commit("", 0, 0, 3, true)))).contains(3L);
+        GroupReply.Offsets offsets =
+                GroupFixtures.expect(handle(GroupFixtures.fetchOffsets(G, "", 0)), GroupReply.Offsets.class);
+        assertThat(offsets.getOffsetsList()).containsExactly(new OffsetAndMetadata(3, "x").toStored(p(0)));
+        assertThat(offsets.getTopicNamesMap()).containsEntry(7L, "t");
     }
 
     @Test
@@ -240,102 +252,107 @@ class GroupStateMachineTest {
 
         assertThat(errorOf(join("b", instance("i")))).isEqualTo(new ApiError.InstanceIdInUse(G, "i", "a"));
         advance(SESSION);
-        assertThat(assigned(join("b", instance("i"))).assignment()).hasSize(4);
+        assertThat(GroupFixtures.assignment(assigned(join("b", instance("i"))))).hasSize(4);
     }
 
     @Test
     void returningStaticMemberKeepsPartitionsWithoutRebalance() {
-        GroupReply.Assigned other = assigned(join("o", of("t")));
+        HeartbeatResponse other = assigned(join("o", of("t")));
         join("a", instance("i"));
-        GroupReply.Assigned half = assigned(heartbeat("o", other.memberEpoch(), other.assignment()));
-        heartbeat("o", half.memberEpoch(), half.assignment());
-        GroupReply.Assigned a = assigned(heartbeat("a", 2, List.of()));
+        HeartbeatResponse half = assigned(heartbeat("o", other.getMemberEpoch(), GroupFixtures.assignment(other)));
+        heartbeat("o", half.getMemberEpoch(), GroupFixtures.assignment(half));
+        HeartbeatResponse a = assigned(heartbeat("a", 2, List.of()));
 
-        handle(new GroupCommand.Leave(G, "a", true));
+        handle(GroupFixtures.leave(G, "a", true));
         advance(SESSION - 1);
-        assertThat(assigned(heartbeat("o", half.memberEpoch(), half.assignment()))
-                        .memberEpoch())
-                .isEqualTo(half.memberEpoch());
-        assertThat(errorOf(heartbeat("a", a.memberEpoch(), List.of()))).isInstanceOf(ApiError.UnknownMember.class);
-        GroupReply.Assigned rejoined = assigned(join("a2", instance("i")));
+        assertThat(assigned(heartbeat("o", half.getMemberEpoch(), GroupFixtures.assignment(half)))
+                        .getMemberEpoch())
+                .isEqualTo(half.getMemberEpoch());
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), List.of()))).isInstanceOf(ApiError.UnknownMember.class);
+        HeartbeatResponse rejoined = assigned(join("a2", instance("i")));
 
-        assertThat(rejoined.assignment()).isEqualTo(a.assignment());
-        assertThat(assigned(heartbeat("o", half.memberEpoch(), half.assignment()))
-                        .memberEpoch())
-                .isEqualTo(half.memberEpoch());
+        assertThat(GroupFixtures.assignment(rejoined)).isEqualTo(GroupFixtures.assignment(a));
+        assertThat(assigned(heartbeat("o", half.getMemberEpoch(), GroupFixtures.assignment(half)))
+                        .getMemberEpoch())
+                .isEqualTo(half.getMemberEpoch());
     }
 
     @Test
     void staticMemberIsReplacedIfItDoesNotReturn() {
         join("a", instance("i"));
-        handle(new GroupCommand.Leave(G, "a", true));
-        GroupReply.Assigned b = assigned(join("b", of("t")));
-        assertThat(b.assignment()).hasSize(2);
+        handle(GroupFixtures.leave(G, "a", true));
+        HeartbeatResponse b = assigned(join("b", of("t")));
+        assertThat(GroupFixtures.assignment(b)).hasSize(2);
 
         advance(SESSION - 1);
-        b = assigned(heartbeat("b", b.memberEpoch(), b.assignment()));
-        assertThat(b.assignment()).hasSize(2);
+        b = assigned(heartbeat("b", b.getMemberEpoch(), GroupFixtures.assignment(b)));
+        assertThat(GroupFixtures.assignment(b)).hasSize(2);
         advance(1);
 
-        assertThat(assigned(heartbeat("b", b.memberEpoch(), b.assignment())).assignment())
+        assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch(), GroupFixtures.assignment(b)))))
                 .hasSize(4);
     }
 
     @Test
     void pausedMemberLosesPartitionsAfterSessionTimeout() {
-        GroupReply.Assigned a = assigned(join("a", of("t")));
-        GroupReply.Assigned b = assigned(join("b", of("t")));
+        HeartbeatResponse a = assigned(join("a", of("t")));
+        HeartbeatResponse b = assigned(join("b", of("t")));
         advance(SESSION - 1);
-        b = assigned(heartbeat("b", b.memberEpoch(), b.assignment()));
+        b = assigned(heartbeat("b", b.getMemberEpoch(), GroupFixtures.assignment(b)));
         advance(1);
 
-        assertThat(errorOf(heartbeat("a", a.memberEpoch(), a.assignment())))
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
                 .isEqualTo(new ApiError.UnknownMember(G, "a"));
-        assertThat(errorOf(commit("a", a.memberEpoch(), 0, 1, false))).isEqualTo(new ApiError.UnknownMember(G, "a"));
-        assertThat(assigned(heartbeat("b", b.memberEpoch(), b.assignment())).assignment())
+        assertThat(errorOf(commit("a", a.getMemberEpoch(), 0, 1, false))).isEqualTo(new ApiError.UnknownMember(G, "a"));
+        assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch(), GroupFixtures.assignment(b)))))
                 .hasSize(4);
     }
 
     @Test
     void revocationTimeoutTakesOnlyRevokedPartitions() {
-        GroupReply.Assigned a = assigned(join("a", of("t")));
-        GroupReply.Assigned b = assigned(join("b", of("t")));
-        GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
-        heartbeat("a", half.memberEpoch(), a.assignment()); // acknowledges the revocation but keeps the partitions
+        HeartbeatResponse a = assigned(join("a", of("t")));
+        HeartbeatResponse b = assigned(join("b", of("t")));
+        HeartbeatResponse half = assigned(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a)));
+        heartbeat(
+                "a",
+                half.getMemberEpoch(),
+                GroupFixtures.assignment(a)); // acknowledges the revocation but keeps the partitions
         for (int i = 0; i < 11; i++) {
             advance(REBALANCE / 12);
-            heartbeat("a", half.memberEpoch(), a.assignment());
-            b = assigned(heartbeat("b", b.memberEpoch(), b.assignment()));
-            assertThat(b.assignment()).isEmpty();
+            heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(a));
+            b = assigned(heartbeat("b", b.getMemberEpoch(), GroupFixtures.assignment(b)));
+            assertThat(GroupFixtures.assignment(b)).isEmpty();
         }
         advance(REBALANCE / 12);
 
-        assertThat(assigned(heartbeat("b", b.memberEpoch(), List.of())).assignment())
+        assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch(), List.of()))))
                 .hasSize(2);
-        assertThat(assigned(heartbeat("a", half.memberEpoch(), a.assignment())).assignment())
-                .isEqualTo(half.assignment());
+        assertThat(GroupFixtures.assignment(
+                        assigned(heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(a)))))
+                .isEqualTo(GroupFixtures.assignment(half));
     }
 
     @Test
     void failoverRestartsSessionsAndKeepsAssignments() {
-        GroupReply.Assigned a = assigned(join("a", of("t")));
+        HeartbeatResponse a = assigned(join("a", of("t")));
         join("b", of("t"));
-        GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
+        HeartbeatResponse half = assigned(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a)));
         now += 10 * SESSION; // no coordinator runs during this time
         machine = newMachine();
         advance(SESSION);
 
-        assertThat(assigned(heartbeat("a", half.memberEpoch(), half.assignment())))
+        assertThat(assigned(heartbeat("a", half.getMemberEpoch(), GroupFixtures.assignment(half))))
                 .isEqualTo(half);
-        assertThat(assigned(heartbeat("b", 2, List.of())).assignment()).hasSize(2);
+        assertThat(GroupFixtures.assignment(assigned(heartbeat("b", 2, List.of()))))
+                .hasSize(2);
     }
 
     /** The member's next heartbeat may reach the deposed coordinator, and be the last one that gets a response. */
     @Test
     void heartbeatDoesNotShortenFailoverGracePeriod() {
-        GroupReply.Assigned a = assigned(join("a", of("t")));
+        HeartbeatResponse a = assigned(join("a", of("t")));
         machine = newMachine();
-        heartbeat("a", a.memberEpoch(), a.assignment());
+        heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a));
         advance(SESSION + LIMITS.deposedMillisMax() - 1);
         assertThat(committed.group(G).orElseThrow().members()).containsKey("a");
         advance(1);
@@ -345,28 +362,28 @@ class GroupStateMachineTest {
     /** Regression test for seed 589 of the simulation with Raft. */
     @Test
     void duplicateJoinAfterExpiryDoesNotReviveOldEpoch() {
-        GroupReply.Assigned a = assigned(join("a", of("t")));
+        HeartbeatResponse a = assigned(join("a", of("t")));
         advance(SESSION);
         join("b", of("t"));
         join("a", of("t"));
 
-        assertThat(errorOf(heartbeat("a", a.memberEpoch(), a.assignment())))
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
                 .isInstanceOf(ApiError.FencedMemberEpoch.class);
     }
 
     @Test
     void clockJumpBetweenCoordinatorsExpiresNothing() {
         commit("", 0, 0, 5, false);
-        long epoch = assigned(join("a", of("t"))).memberEpoch();
+        long epoch = assigned(join("a", of("t"))).getMemberEpoch();
         now += 100 * WEEK;
         machine = newMachine();
         advance(0);
-        assertThat(assigned(heartbeat("a", epoch, List.of())).memberEpoch()).isEqualTo(epoch);
+        assertThat(assigned(heartbeat("a", epoch, List.of())).getMemberEpoch()).isEqualTo(epoch);
         now = 3;
         machine = newMachine();
         advance(0);
 
-        assertThat(assigned(heartbeat("a", epoch, List.of())).memberEpoch()).isEqualTo(epoch);
+        assertThat(assigned(heartbeat("a", epoch, List.of())).getMemberEpoch()).isEqualTo(epoch);
         assertThat(machine.table().group(G).orElseThrow().offsets()).hasSize(1);
     }
 
@@ -399,8 +416,8 @@ class GroupStateMachineTest {
 
     @Test
     void assignmentFollowsTopicCreationAndDeletion() {
-        GroupReply.Assigned a = assigned(join("a", matching("t|new.*")));
-        commit("a", a.memberEpoch(), 1, 5, false);
+        HeartbeatResponse a = assigned(join("a", matching("t|new.*")));
+        commit("a", a.getMemberEpoch(), 1, 5, false);
         topics = new TopicsSnapshot(
                 List.of(
                         new TopicsSnapshot.Topic("t", 7, List.of(Set.of(), Set.of(), Set.of(), Set.of())),
@@ -408,15 +425,16 @@ class GroupStateMachineTest {
                         new TopicsSnapshot.Topic("other", 13, List.of(Set.of()))),
                 14);
         machine.topicsChanged(topics, now).records().forEach(committed::apply);
-        GroupReply.Assigned more = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
-        assertThat(more.assignment()).hasSize(5).contains(new PartitionKey(12, 0));
-        assertThat(more.topicNames()).containsEntry(12L, "newer");
+        HeartbeatResponse more = assigned(heartbeat("a", a.getMemberEpoch(), GroupFixtures.assignment(a)));
+        assertThat(GroupFixtures.assignment(more)).hasSize(5).contains(new PartitionKey(12, 0));
+        assertThat(more.getAssignmentList())
+                .anyMatch(topic -> topic.getTopicId() == 12 && topic.getTopic().equals("newer"));
 
         topics = new TopicsSnapshot(List.of(new TopicsSnapshot.Topic("newer", 12, List.of(Set.of()))), 15);
         machine.topicsChanged(topics, now).records().forEach(committed::apply);
         assertThat(machine.table().group(G).orElseThrow().offsets()).isEmpty();
-        assertThat(assigned(heartbeat("a", more.memberEpoch(), more.assignment()))
-                        .assignment())
+        assertThat(GroupFixtures.assignment(
+                        assigned(heartbeat("a", more.getMemberEpoch(), GroupFixtures.assignment(more)))))
                 .containsExactly(new PartitionKey(12, 0));
     }
 
@@ -431,9 +449,9 @@ class GroupStateMachineTest {
 
     @Test
     void memberAheadOfCoordinatorGetsRetriableError() {
-        long epoch = assigned(join("a", of("t"))).memberEpoch();
+        long epoch = assigned(join("a", of("t"))).getMemberEpoch();
 
-        assertThat(errorOf(handle(new GroupCommand.FetchOffsets(G, "a", epoch + 1))))
+        assertThat(errorOf(handle(GroupFixtures.fetchOffsets(G, "a", epoch + 1))))
                 .isInstanceOf(ApiError.CoordinatorUnavailable.class);
         assertThat(errorOf(heartbeat("a", epoch + 1, List.of()))).isInstanceOf(ApiError.CoordinatorUnavailable.class);
         assertThat(errorOf(commit("a", epoch + 1, 0, 5, false))).isInstanceOf(ApiError.CoordinatorUnavailable.class);
@@ -442,10 +460,10 @@ class GroupStateMachineTest {
     /** The member may never receive the response, and would keep processing according to the old timeouts. */
     @Test
     void memberCannotShortenItsTimeouts() {
-        long epoch = assigned(join("a", of("t"))).memberEpoch();
+        long epoch = assigned(join("a", of("t"))).getMemberEpoch();
         MemberSettings shorter = new MemberSettings(
                 new TreeSet<>(Set.of("t")), "", "", "", "", SESSION - 1, REBALANCE - 1, Optional.empty());
-        assigned(handle(new GroupCommand.Heartbeat(G, "a", epoch, Optional.of(shorter), new TreeSet<>())));
+        assigned(handle(GroupFixtures.heartbeat(G, "a", epoch, Optional.of(shorter), new TreeSet<>())));
         assertThat(machine.table()
                         .group(G)
                         .flatMap(group -> group.member("a"))

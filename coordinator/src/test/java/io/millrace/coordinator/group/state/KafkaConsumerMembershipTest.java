@@ -2,10 +2,13 @@ package io.millrace.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.HeartbeatResponse;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -47,18 +50,16 @@ class KafkaConsumerMembershipTest {
     }
 
     private GroupReply send(String member, long epoch, String instance, Optional<Set<PartitionKey>> owned) {
-        var changes = new GroupCommand.SettingsChanges(
+        var changes = GroupFixtures.settingsChanges(
                 instance,
-                Optional.empty(),
                 epoch == 0 ? Optional.of(REBALANCE) : Optional.empty(),
                 epoch == 0 ? Optional.of(new TreeSet<>(Set.of("t"))) : Optional.empty(),
-                Optional.empty(),
                 Optional.empty());
-        return handle(new GroupCommand.ConsumerHeartbeat(
+        return handle(GroupFixtures.consumerHeartbeat(
                 G, member, epoch, "client", new MemberSettings.Subscriber("u", "h"), SESSION, changes, owned));
     }
 
-    private GroupReply.Assigned join(String member) {
+    private HeartbeatResponse join(String member) {
         return assigned(send(member, 0, "", Optional.of(Set.of())));
     }
 
@@ -71,152 +72,163 @@ class KafkaConsumerMembershipTest {
     }
 
     private GroupReply commit(String member, long epoch, PartitionKey partition) {
-        var offset = new GroupCommand.PartitionOffset(partition, "t", new OffsetAndMetadata(5, ""));
-        return handle(new GroupCommand.Commit(G, member, epoch, List.of(offset), true));
+        var offset = GroupMessages.partitionOffset(partition, "t", new OffsetAndMetadata(5, ""));
+        return handle(GroupFixtures.commit(G, member, epoch, List.of(offset), true));
     }
 
     private GroupReply joinNatively(String member) {
         var settings = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", SESSION, 1, Optional.empty());
-        return handle(new GroupCommand.Heartbeat(G, member, 0, Optional.of(settings), Set.of()));
+        return handle(GroupFixtures.heartbeat(G, member, 0, Optional.of(settings), Set.of()));
     }
 
     /** Returns the assignment of a response that must include it. */
-    private static GroupReply.Assigned assigned(GroupReply reply) {
-        assertThat(((GroupReply.ConsumerAssigned) reply).mustBeSent()).isTrue();
-        return ((GroupReply.ConsumerAssigned) reply).current();
+    private static HeartbeatResponse assigned(GroupReply reply) {
+        assertThat(GroupFixtures.expect(reply, GroupReply.ConsumerAssigned.class)
+                        .getMustBeSent())
+                .isTrue();
+        return GroupFixtures.expect(reply, GroupReply.ConsumerAssigned.class).getCurrent();
     }
 
     private static void assertUnchanged(GroupReply reply) {
-        assertThat(((GroupReply.ConsumerAssigned) reply).mustBeSent()).isFalse();
+        assertThat(GroupFixtures.expect(reply, GroupReply.ConsumerAssigned.class)
+                        .getMustBeSent())
+                .isFalse();
     }
 
     private static ApiError errorOf(GroupReply reply) {
-        return ((GroupReply.Rejected) reply).error();
+        return GroupFixtures.errorOf(reply);
     }
 
     @Test
     void epochAdvancesAndPartitionMovesOnlyAfterTheOwnerReportsItsRevocation() {
-        GroupReply.Assigned a = join("a");
-        GroupReply.Assigned b = join("b");
-        assertThat(b.assignment()).isEmpty();
+        HeartbeatResponse a = join("a");
+        HeartbeatResponse b = join("b");
+        assertThat(GroupFixtures.assignment(b)).isEmpty();
 
-        GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch()));
-        assertThat(half.assignment()).hasSize(1);
-        assertThat(half.memberEpoch()).isEqualTo(a.memberEpoch());
+        HeartbeatResponse half = assigned(heartbeat("a", a.getMemberEpoch()));
+        assertThat(GroupFixtures.assignment(half)).hasSize(1);
+        assertThat(half.getMemberEpoch()).isEqualTo(a.getMemberEpoch());
         // Absent partitions mean unchanged, not none.
-        assertThat(assigned(heartbeat("a", a.memberEpoch()))).isEqualTo(half);
-        assertThat(assigned(report("a", a.memberEpoch(), a.assignment()))).isEqualTo(half);
-        assertUnchanged(heartbeat("b", b.memberEpoch()));
+        assertThat(assigned(heartbeat("a", a.getMemberEpoch()))).isEqualTo(half);
+        assertThat(assigned(report("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
+                .isEqualTo(half);
+        assertUnchanged(heartbeat("b", b.getMemberEpoch()));
 
-        assertThat(assigned(report("a", a.memberEpoch(), half.assignment())).memberEpoch())
-                .isGreaterThan(a.memberEpoch());
-        assertThat(assigned(heartbeat("b", b.memberEpoch())).assignment())
+        assertThat(assigned(report("a", a.getMemberEpoch(), GroupFixtures.assignment(half)))
+                        .getMemberEpoch())
+                .isGreaterThan(a.getMemberEpoch());
+        assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch()))))
                 .hasSize(1)
-                .doesNotContainAnyElementsOf(half.assignment());
+                .doesNotContainAnyElementsOf(GroupFixtures.assignment(half));
     }
 
     @Test
     void lostResponseIsRepeatedAfterFailoverUnlessTheMemberClaimsAReleasedPartition() {
-        GroupReply.Assigned a = join("a");
+        HeartbeatResponse a = join("a");
         join("b");
-        GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch()));
-        GroupReply.Assigned lost = assigned(report("a", a.memberEpoch(), half.assignment()));
+        HeartbeatResponse half = assigned(heartbeat("a", a.getMemberEpoch()));
+        HeartbeatResponse lost = assigned(report("a", a.getMemberEpoch(), GroupFixtures.assignment(half)));
         machine = load();
 
-        assertThat(errorOf(report("a", a.memberEpoch(), a.assignment())))
+        assertThat(errorOf(report("a", a.getMemberEpoch(), GroupFixtures.assignment(a))))
                 .isInstanceOf(ApiError.FencedMemberEpoch.class);
-        assertThat(assigned(report("a", a.memberEpoch(), half.assignment()))).isEqualTo(lost);
-        assertUnchanged(heartbeat("a", lost.memberEpoch()));
-        assertThat(errorOf(heartbeat("a", a.memberEpoch()))).isInstanceOf(ApiError.FencedMemberEpoch.class);
-        assertThat(errorOf(heartbeat("a", lost.memberEpoch() + 1))).isInstanceOf(ApiError.FencedMemberEpoch.class);
+        assertThat(assigned(report("a", a.getMemberEpoch(), GroupFixtures.assignment(half))))
+                .isEqualTo(lost);
+        assertUnchanged(heartbeat("a", lost.getMemberEpoch()));
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isInstanceOf(ApiError.FencedMemberEpoch.class);
+        assertThat(errorOf(heartbeat("a", lost.getMemberEpoch() + 1))).isInstanceOf(ApiError.FencedMemberEpoch.class);
     }
 
     @Test
     void memberThatDoesNotRevokeInTimeIsFencedAndCanRejoinWithItsId() {
-        GroupReply.Assigned a = join("a");
-        GroupReply.Assigned b = join("b");
-        heartbeat("a", a.memberEpoch());
+        HeartbeatResponse a = join("a");
+        HeartbeatResponse b = join("b");
+        heartbeat("a", a.getMemberEpoch());
         advance(REBALANCE - 1);
-        assertThat(assigned(heartbeat("a", a.memberEpoch())).assignment()).hasSize(1);
+        assertThat(GroupFixtures.assignment(assigned(heartbeat("a", a.getMemberEpoch()))))
+                .hasSize(1);
         advance(1);
 
-        assertThat(errorOf(heartbeat("a", a.memberEpoch()))).isEqualTo(new ApiError.UnknownMember(G, "a"));
-        assertThat(assigned(heartbeat("b", b.memberEpoch())).assignment()).hasSize(2);
-        assertThat(join("a").assignment()).isEmpty();
-        assertThat(errorOf(commit("a", a.memberEpoch(), a.assignment().get(0))))
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isEqualTo(new ApiError.UnknownMember(G, "a"));
+        assertThat(GroupFixtures.assignment(assigned(heartbeat("b", b.getMemberEpoch()))))
+                .hasSize(2);
+        assertThat(GroupFixtures.assignment(join("a"))).isEmpty();
+        assertThat(errorOf(commit(
+                        "a", a.getMemberEpoch(), GroupFixtures.assignment(a).get(0))))
                 .isInstanceOf(ApiError.FencedMemberEpoch.class);
     }
 
     /** The join may be a delayed duplicate, while the member still processes its partitions. */
     @Test
     void repeatedJoinReleasesNothing() {
-        GroupReply.Assigned a = join("a");
-        GroupReply.Assigned b = join("b");
-        heartbeat("a", a.memberEpoch());
+        HeartbeatResponse a = join("a");
+        HeartbeatResponse b = join("b");
+        heartbeat("a", a.getMemberEpoch());
 
-        assertThat(join("a").memberEpoch()).isGreaterThan(a.memberEpoch());
-        assertUnchanged(heartbeat("b", b.memberEpoch()));
+        assertThat(join("a").getMemberEpoch()).isGreaterThan(a.getMemberEpoch());
+        assertUnchanged(heartbeat("b", b.getMemberEpoch()));
     }
 
     @Test
     void staticMemberKeepsItsPartitionsAcrossARestart() {
-        GroupReply.Assigned first = assigned(send("a", 0, "i", Optional.empty()));
-        GroupReply.Assigned b = join("b");
-        GroupReply.Assigned half = assigned(heartbeat("a", first.memberEpoch()));
-        report("a", first.memberEpoch(), half.assignment());
-        b = assigned(heartbeat("b", b.memberEpoch()));
+        HeartbeatResponse first = assigned(send("a", 0, "i", Optional.empty()));
+        HeartbeatResponse b = join("b");
+        HeartbeatResponse half = assigned(heartbeat("a", first.getMemberEpoch()));
+        report("a", first.getMemberEpoch(), GroupFixtures.assignment(half));
+        b = assigned(heartbeat("b", b.getMemberEpoch()));
         assertThat(errorOf(send("a2", 0, "i", Optional.empty()))).isEqualTo(new ApiError.InstanceIdInUse(G, "i", "a"));
 
-        handle(new GroupCommand.Leave(G, "a", true));
-        assertUnchanged(heartbeat("b", b.memberEpoch()));
-        assertThat(assigned(send("a2", 0, "i", Optional.empty())).assignment()).isEqualTo(half.assignment());
-        assertUnchanged(heartbeat("b", b.memberEpoch()));
-        assertThat(errorOf(send("a", first.memberEpoch(), "i", Optional.empty())))
+        handle(GroupFixtures.leave(G, "a", true));
+        assertUnchanged(heartbeat("b", b.getMemberEpoch()));
+        assertThat(GroupFixtures.assignment(assigned(send("a2", 0, "i", Optional.empty()))))
+                .isEqualTo(GroupFixtures.assignment(half));
+        assertUnchanged(heartbeat("b", b.getMemberEpoch()));
+        assertThat(errorOf(send("a", first.getMemberEpoch(), "i", Optional.empty())))
                 .isEqualTo(new ApiError.InstanceIdInUse(G, "i", "a2"));
     }
 
     @Test
     void earlierEpochCommitsOnlyPartitionsThatAreStillHeldAndFetchesNothing() {
-        GroupReply.Assigned a = join("a");
+        HeartbeatResponse a = join("a");
         join("b");
-        List<PartitionKey> kept = assigned(heartbeat("a", a.memberEpoch())).assignment();
+        List<PartitionKey> kept = GroupFixtures.assignment(assigned(heartbeat("a", a.getMemberEpoch())));
         PartitionKey moved = new PartitionKey(7, 1 - kept.get(0).partition());
-        assertThat(commit("a", a.memberEpoch(), moved)).isInstanceOf(GroupReply.OffsetsCommitted.class);
-        long epoch = assigned(report("a", a.memberEpoch(), kept)).memberEpoch();
+        assertThat(commit("a", a.getMemberEpoch(), moved)).matches(GroupReply::hasOffsetsCommitted);
+        long epoch = assigned(report("a", a.getMemberEpoch(), kept)).getMemberEpoch();
 
-        assertThat(commit("a", a.memberEpoch(), kept.get(0))).isInstanceOf(GroupReply.OffsetsCommitted.class);
-        assertThat(errorOf(commit("a", a.memberEpoch(), moved))).isInstanceOf(ApiError.FencedMemberEpoch.class);
-        assertThat(errorOf(handle(new GroupCommand.FetchOffsets(G, "a", a.memberEpoch()))))
+        assertThat(commit("a", a.getMemberEpoch(), kept.get(0))).matches(GroupReply::hasOffsetsCommitted);
+        assertThat(errorOf(commit("a", a.getMemberEpoch(), moved))).isInstanceOf(ApiError.FencedMemberEpoch.class);
+        assertThat(errorOf(handle(GroupFixtures.fetchOffsets(G, "a", a.getMemberEpoch()))))
                 .isInstanceOf(ApiError.FencedMemberEpoch.class);
-        assertThat(handle(new GroupCommand.FetchOffsets(G, "a", epoch))).isInstanceOf(GroupReply.Offsets.class);
+        assertThat(handle(GroupFixtures.fetchOffsets(G, "a", epoch))).matches(GroupReply::hasOffsets);
     }
 
     @Test
     void groupSwitchesProtocolOnlyWhenEmptyAndKeepsItsOffsets() {
-        GroupReply.Assigned a = join("a");
-        commit("a", a.memberEpoch(), a.assignment().get(0));
-        assertThat(errorOf(joinNatively("n")).toString()).contains(GroupCommand.PROTOCOL_FIELD);
+        HeartbeatResponse a = join("a");
+        commit("a", a.getMemberEpoch(), GroupFixtures.assignment(a).get(0));
+        assertThat(errorOf(joinNatively("n")).toString()).contains(GroupMessages.PROTOCOL_FIELD);
 
         advance(SESSION);
-        assertThat(joinNatively("n")).isInstanceOf(GroupReply.Assigned.class);
-        assertThat(errorOf(send("a", 0, "", Optional.empty())).toString()).contains(GroupCommand.PROTOCOL_FIELD);
+        assertThat(joinNatively("n")).matches(GroupReply::hasAssigned);
+        assertThat(errorOf(send("a", 0, "", Optional.empty())).toString()).contains(GroupMessages.PROTOCOL_FIELD);
         assertThat(log.group(G).orElseThrow().offsets()).hasSize(1);
     }
 
     @Test
     void damagedGroupRejectsClientsUntilItIsDeleted() {
-        GroupReply.Assigned a = join("a");
+        HeartbeatResponse a = join("a");
         log.apply(new CoordinatorRecord.GroupDamaged(G));
         machine = load(); // from the records of a checkpoint
 
-        assertThat(errorOf(heartbeat("a", a.memberEpoch()))).isInstanceOf(ApiError.CoordinatorUnavailable.class);
-        assertThat(errorOf(handle(new GroupCommand.FetchOffsets(G, "", 0))))
+        assertThat(errorOf(heartbeat("a", a.getMemberEpoch()))).isInstanceOf(ApiError.CoordinatorUnavailable.class);
+        assertThat(errorOf(handle(GroupFixtures.fetchOffsets(G, "", 0))))
                 .isInstanceOf(ApiError.CoordinatorUnavailable.class);
-        assertThat(handle(new GroupCommand.FetchOffsets("other", "", 0))).isInstanceOf(GroupReply.Offsets.class);
-        assertThat(handle(new GroupCommand.Describe(G))).isInstanceOf(GroupReply.Described.class);
+        assertThat(handle(GroupFixtures.fetchOffsets("other", "", 0))).matches(GroupReply::hasOffsets);
+        assertThat(handle(GroupFixtures.describe(G))).matches(GroupReply::hasDescribed);
 
         advance(2 * SESSION);
-        assertThat(handle(new GroupCommand.Delete(G))).isInstanceOf(GroupReply.Done.class);
-        assertThat(join("a").assignment()).hasSize(2);
+        assertThat(handle(GroupFixtures.delete(G))).matches(GroupReply::hasDone);
+        assertThat(GroupFixtures.assignment(join("a"))).hasSize(2);
     }
 }

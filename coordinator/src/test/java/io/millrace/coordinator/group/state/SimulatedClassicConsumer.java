@@ -1,13 +1,13 @@
 package io.millrace.coordinator.group.state;
 
+import com.google.protobuf.ByteString;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
-import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicFixtures;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
 import io.millrace.coordinator.group.classic.ConsumerProtocol;
 import io.millrace.coordinator.group.classic.ConsumerProtocol.AssignedTopic;
-import io.millrace.node.capacity.Owner;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.PartitionKey;
 import java.nio.ByteBuffer;
 import java.util.Collection;
@@ -60,13 +60,11 @@ final class SimulatedClassicConsumer extends SimulatedConsumer {
     @Override
     void leave() {
         alive = false;
-        group.send(
-                new GroupCommand.Classic(SimulatedMembers.GROUP, new ClassicCommand.Leave(List.of(self()))),
-                reply -> {});
+        group.send(GroupFixtures.classic(SimulatedMembers.GROUP, ClassicMessages.leave(List.of(self()))), reply -> {});
     }
 
     private ClassicCommand.Identity self() {
-        return new ClassicCommand.Identity(id, "");
+        return ClassicMessages.identity(id, "");
     }
 
     private void join() {
@@ -81,32 +79,33 @@ final class SimulatedClassicConsumer extends SimulatedConsumer {
                         .toList())
                 .toByteArray();
         byte[] owned = encode(new TreeSet<>(positions.keySet())).toByteArray();
-        Bytes metadata = Bytes.wrap(ByteBuffer.allocate(topics.length + owned.length)
+        ByteString metadata = ByteString.copyFrom(ByteBuffer.allocate(topics.length + owned.length)
                 .put(topics)
                 .put(owned, 2, owned.length - 2)
                 .putShort(0, (short) 2)
                 .flip());
-        var member = new ClassicMember(
+        var member = ClassicFixtures.member(
                 id,
                 "",
                 "",
                 "",
                 SimulatedMembers.SESSION,
                 SimulatedMembers.REBALANCE,
-                List.of(new ClassicMember.Protocol("p", metadata)),
-                Owner.NONE);
+                List.of(ClassicFixtures.protocol("p", metadata)));
         after(SimulatedMembers.SESSION, this::join);
-        call(new ClassicCommand.Join(member, source, "consumer", true), reply -> sync((ClassicReply.Joined) reply));
+        call(
+                ClassicFixtures.join(member, source, "consumer", true),
+                reply -> sync(GroupFixtures.expect(reply, ClassicReply.Joined.class)));
     }
 
     private void sync(ClassicReply.Joined joined) {
-        if (joined.generation() < generation) {
+        if (joined.getGeneration() < generation) {
             return;
         }
-        generation = joined.generation();
-        call(new ClassicCommand.Sync(self(), generation, "", "", assign(joined.members())), reply -> {
-            Set<PartitionKey> assigned =
-                    decode(ConsumerProtocol.assignment(((ClassicReply.Synced) reply).assignment()));
+        generation = joined.getGeneration();
+        call(ClassicFixtures.sync(self(), generation, "", "", assign(joined.getMembersList())), reply -> {
+            Set<PartitionKey> assigned = decode(ConsumerProtocol.assignment(
+                    GroupFixtures.expect(reply, ClassicReply.Synced.class).getAssignment()));
             group.rebalances++;
             assigned.forEach(partition -> positions.putIfAbsent(partition, 0L));
             if (assigned.containsAll(positions.keySet())) {
@@ -121,18 +120,18 @@ final class SimulatedClassicConsumer extends SimulatedConsumer {
     }
 
     /** Withholds the partitions that another member still owns. */
-    private Map<String, Bytes> assign(List<ClassicReply.Subscription> members) {
+    private Map<String, ByteString> assign(List<ClassicReply.Subscription> members) {
         Map<PartitionKey, String> owners = new HashMap<>();
-        members.forEach(member -> decode(ConsumerProtocol.owned(member.metadata()))
-                .forEach(partition -> owners.put(partition, member.memberId())));
-        Map<String, Bytes> assignments = new HashMap<>();
+        members.forEach(member -> decode(ConsumerProtocol.owned(member.getMetadata()))
+                .forEach(partition -> owners.put(partition, member.getMemberId())));
+        Map<String, ByteString> assignments = new HashMap<>();
         for (ClassicReply.Subscription member : members) {
             assignments.put(
-                    member.memberId(),
+                    member.getMemberId(),
                     encode(group.partitions.stream()
                             .filter(it -> it.partition() % members.size() == members.indexOf(member))
-                            .filter(it ->
-                                    owners.getOrDefault(it, member.memberId()).equals(member.memberId()))
+                            .filter(it -> owners.getOrDefault(it, member.getMemberId())
+                                    .equals(member.getMemberId()))
                             .toList()));
         }
         return assignments;
@@ -142,15 +141,14 @@ final class SimulatedClassicConsumer extends SimulatedConsumer {
         for (PartitionKey partition : new TreeSet<>(positions.keySet())) {
             long position = group.now();
             group.processed(partition, position);
-            var offset = new GroupCommand.PartitionOffset(partition, "t", new OffsetAndMetadata(position, id));
+            var offset = GroupMessages.partitionOffset(partition, "t", new OffsetAndMetadata(position, id));
             group.send(
-                    new GroupCommand.KafkaCommit(
-                            new GroupCommand.Commit(SimulatedMembers.GROUP, id, generation, List.of(offset), false),
-                            ""),
+                    GroupFixtures.kafkaCommit(
+                            GroupFixtures.commit(SimulatedMembers.GROUP, id, generation, List.of(offset), false), ""),
                     reply -> {});
         }
         after(700, knownTopics == group.topics().all().size() ? this::poll : this::join);
-        call(new ClassicCommand.Heartbeat(self(), generation), reply -> {});
+        call(ClassicFixtures.heartbeat(self(), generation), reply -> {});
     }
 
     private void after(long millis, Runnable action) {
@@ -162,26 +160,27 @@ final class SimulatedClassicConsumer extends SimulatedConsumer {
     private void call(ClassicCommand command, Consumer<ClassicReply> onSuccess) {
         int request = ++lastRequest;
         group.send(
-                new GroupCommand.Classic(SimulatedMembers.GROUP, command),
-                () -> request == lastRequest || !(command instanceof ClassicCommand.Join),
+                GroupFixtures.classic(SimulatedMembers.GROUP, command),
+                () -> request == lastRequest || !command.hasJoin(),
                 response -> {
-                    if (request != lastRequest || !isRunning() || !(response instanceof GroupReply.Classic classic)) {
+                    if (request != lastRequest || !isRunning() || !response.hasClassic()) {
                         return;
                     }
                     lastRequest++;
-                    if (classic.reply() instanceof ClassicReply.Status status && status.error() != ClassicError.NONE) {
-                        if (status.error() != ClassicError.REBALANCE_IN_PROGRESS) {
+                    if (response.getClassic().hasStatus()
+                            && response.getClassic().getStatus() != ClassicError.NONE) {
+                        if (response.getClassic().getStatus() != ClassicError.REBALANCE_IN_PROGRESS) {
                             positions.clear();
                         }
-                        id = status.error() == ClassicError.UNKNOWN_MEMBER_ID ? "" : id;
+                        id = response.getClassic().getStatus() == ClassicError.UNKNOWN_MEMBER_ID ? "" : id;
                         after(0, this::join);
                     } else {
-                        onSuccess.accept(classic.reply());
+                        onSuccess.accept(response.getClassic());
                     }
                 });
     }
 
-    private Bytes encode(Collection<PartitionKey> partitions) {
+    private ByteString encode(Collection<PartitionKey> partitions) {
         return ConsumerProtocol.writeAssignment(partitions.stream()
                 .map(it -> new AssignedTopic(
                         group.topics().withId(it.topicId()).orElseThrow().name(), List.of(it.partition())))

@@ -1,5 +1,7 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.runtime.Decision;
 import io.millrace.coordinator.runtime.StateChange;
@@ -9,7 +11,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
@@ -72,11 +73,11 @@ final class SimulatedCoordinator {
     }
 
     private void record(StateChange<CoordinatorRecord, GroupReply> change) {
-        decide(new Decision<>(change, new GroupReply.Done(), Optional.empty()), reply -> {});
+        decide(new Decision<>(change, GroupMessages.DONE, Optional.empty()), reply -> {});
     }
 
     private void decide(Decision<CoordinatorRecord, GroupReply> decision, Consumer<GroupReply> replyTo) {
-        boolean isHeld = decision.deferral().isPresent() && decision.reply() instanceof GroupReply.Classic;
+        boolean isHeld = decision.deferral().isPresent() && decision.reply().hasClassic();
         if (isHeld) {
             held.put(decision.deferral().get().waitKey(), replyTo);
         }
@@ -107,33 +108,29 @@ final class SimulatedCoordinator {
     }
 
     private GroupCommand withBug(GroupCommand command) {
-        if (command instanceof GroupCommand.ConsumerHeartbeat h && h.epoch() > 0) {
-            return new GroupCommand.ConsumerHeartbeat(
-                    h.group(),
-                    h.memberId(),
-                    bug == InjectedBug.IGNORES_EPOCHS ? epochOf(h.group(), h.memberId(), h.epoch()) : h.epoch(),
-                    h.clientId(),
-                    h.client(),
-                    h.sessionTimeoutMillis(),
-                    h.changes(),
-                    bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS
-                            ? Optional.of(h.owned().orElse(Set.of()))
-                            : h.owned());
+        GroupCommand.Builder changed = command.toBuilder();
+        if (command.getConsumerHeartbeat().getEpoch() > 0) {
+            var heartbeat = changed.getConsumerHeartbeatBuilder();
+            if (bug == InjectedBug.IGNORES_EPOCHS) {
+                heartbeat.setEpoch(epochOf(heartbeat.getGroup(), heartbeat.getMemberId(), heartbeat.getEpoch()));
+            } else if (bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS && !heartbeat.hasOwned()) {
+                heartbeat.setOwned(GroupCommand.ConsumerHeartbeat.Owned.getDefaultInstance());
+            }
+        } else if (command.getHeartbeat().getEpoch() > 0) {
+            var heartbeat = changed.getHeartbeatBuilder();
+            if (bug == InjectedBug.IGNORES_EPOCHS) {
+                machine.table()
+                        .group(heartbeat.getGroup())
+                        .flatMap(group -> group.member(heartbeat.getMemberId()))
+                        .ifPresent(member -> heartbeat.setEpoch(member.epoch()));
+            } else if (bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS) {
+                heartbeat.clearOwned();
+            }
+        } else if (command.hasCommit() && bug == InjectedBug.APPLIES_STALE_COMMITS) {
+            var commit = changed.getCommitBuilder();
+            commit.setEpoch(epochOf(commit.getGroup(), commit.getMemberId(), commit.getEpoch()))
+                    .setAllowRewind(true);
         }
-        Optional<Member> member = command instanceof GroupCommand.Heartbeat heartbeat
-                ? machine.table().group(heartbeat.group()).flatMap(group -> group.member(heartbeat.memberId()))
-                : Optional.empty();
-        if (command instanceof GroupCommand.Heartbeat h && member.isPresent() && h.epoch() > 0) {
-            return new GroupCommand.Heartbeat(
-                    h.group(),
-                    h.memberId(),
-                    bug == InjectedBug.IGNORES_EPOCHS ? member.get().epoch() : h.epoch(),
-                    h.settings(),
-                    bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS ? Set.of() : h.owned());
-        } else if (command instanceof GroupCommand.Commit c && bug == InjectedBug.APPLIES_STALE_COMMITS) {
-            return new GroupCommand.Commit(
-                    c.group(), c.memberId(), epochOf(c.group(), c.memberId(), c.epoch()), c.offsets(), true);
-        }
-        return command;
+        return changed.build();
     }
 }

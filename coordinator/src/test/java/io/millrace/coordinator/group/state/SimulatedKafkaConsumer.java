@@ -2,6 +2,8 @@ package io.millrace.coordinator.group.state;
 
 import static io.millrace.coordinator.group.state.SimulatedMembers.GROUP;
 
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
 import java.util.List;
@@ -79,22 +81,20 @@ final class SimulatedKafkaConsumer extends SimulatedConsumer {
             return;
         }
         long requestEpoch = epoch;
-        group.send(new GroupCommand.FetchOffsets(GROUP, id, epoch), reply -> {
-            if (reply instanceof GroupReply.Offsets offsets && epoch == requestEpoch && owned.contains(partition)) {
-                positions.putIfAbsent(partition, SimulatedMembers.offsetOf(offsets, partition));
+        group.send(GroupFixtures.fetchOffsets(GROUP, id, epoch), reply -> {
+            if (reply.hasOffsets() && epoch == requestEpoch && owned.contains(partition)) {
+                positions.putIfAbsent(partition, SimulatedMembers.offsetOf(reply.getOffsets(), partition));
             }
         });
     }
 
     private void heartbeat() {
         boolean full = epoch == 0 || awaitsResponse; // after a timeout, the coordinator may have missed a change
-        var changes = new GroupCommand.SettingsChanges(
+        var changes = GroupFixtures.settingsChanges(
                 instanceId,
-                Optional.empty(),
                 Optional.of((long) SimulatedMembers.REBALANCE).filter(value -> full),
                 Optional.empty(),
-                Optional.of("t.*").filter(value -> full),
-                Optional.empty());
+                Optional.of("t.*").filter(value -> full));
         Optional<Set<PartitionKey>> reported =
                 full || mustReportOwned ? Optional.of(new TreeSet<>(owned)) : Optional.empty();
         int request = ++lastRequest;
@@ -103,7 +103,7 @@ final class SimulatedKafkaConsumer extends SimulatedConsumer {
         nextHeartbeatMillis = group.now() + REQUEST_TIMEOUT;
         var client = new MemberSettings.Subscriber("user", "host");
         group.send(
-                new GroupCommand.ConsumerHeartbeat(
+                GroupFixtures.consumerHeartbeat(
                         GROUP, id, epoch, "client", client, SimulatedMembers.SESSION, changes, reported),
                 reply -> {
                     if (request == lastRequest && awaitsResponse && isRunning()) {
@@ -113,24 +113,25 @@ final class SimulatedKafkaConsumer extends SimulatedConsumer {
     }
 
     private void onResponse(GroupReply reply) {
-        if (reply instanceof GroupReply.ConsumerAssigned assigned) {
+        if (reply.hasConsumerAssigned()) {
             awaitsResponse = false;
             nextHeartbeatMillis = group.now() + HEARTBEAT_INTERVAL;
-            mustReportOwned |= epoch != assigned.current().memberEpoch();
-            epoch = assigned.current().memberEpoch();
-            Set<PartitionKey> assignment = new TreeSet<>(assigned.current().assignment());
-            if (assigned.mustBeSent() && !assignment.equals(target)) {
+            mustReportOwned |= epoch != reply.getConsumerAssigned().getCurrent().getMemberEpoch();
+            epoch = reply.getConsumerAssigned().getCurrent().getMemberEpoch();
+            Set<PartitionKey> assignment = new TreeSet<>(
+                    GroupFixtures.assignment(reply.getConsumerAssigned().getCurrent()));
+            if (reply.getConsumerAssigned().getMustBeSent() && !assignment.equals(target)) {
                 group.rebalances++;
                 target = assignment;
                 owned.addAll(target);
                 revokeAtMillis =
                         group.now() + random.nextInt(group.chance(10) ? 2 * SimulatedMembers.REBALANCE : 1_500);
             }
-        } else if (reply instanceof GroupReply.Rejected rejected) {
-            if (rejected.error() instanceof ApiError.InstanceIdInUse && epoch > 0) {
+        } else if (reply.hasRejected()) {
+            if (CommonMessages.decode(reply.getRejected()) instanceof ApiError.InstanceIdInUse && epoch > 0) {
                 alive = false;
             } else if (List.of(ApiError.UnknownMember.class, ApiError.FencedMemberEpoch.class)
-                    .contains(rejected.error().getClass())) {
+                    .contains(CommonMessages.decode(reply.getRejected()).getClass())) {
                 epoch = 0;
                 target = Set.of();
                 owned.clear();
@@ -144,7 +145,7 @@ final class SimulatedKafkaConsumer extends SimulatedConsumer {
     void leave() {
         if (isRunning()) {
             alive = false;
-            group.send(new GroupCommand.Leave(GROUP, id, !instanceId.isEmpty()), reply -> {});
+            group.send(GroupFixtures.leave(GROUP, id, !instanceId.isEmpty()), reply -> {});
         }
     }
 }

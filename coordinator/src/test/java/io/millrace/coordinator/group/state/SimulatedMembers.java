@@ -1,7 +1,11 @@
 package io.millrace.coordinator.group.state;
 
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.PartitionKey;
+import io.millrace.protocol.v1.GroupState;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -228,24 +232,27 @@ final class SimulatedMembers {
 
     void commit(String id, long epoch, PartitionKey partition, long offset) {
         send(
-                new GroupCommand.Commit(
+                GroupFixtures.commit(
                         GROUP,
                         id,
                         epoch,
-                        List.of(new GroupCommand.PartitionOffset(partition, "t", new OffsetAndMetadata(offset, id))),
+                        List.of(GroupMessages.partitionOffset(partition, "t", new OffsetAndMetadata(offset, id))),
                         false),
                 reply -> {
-                    if (reply instanceof GroupReply.OffsetsCommitted done
-                            && done.outcomes().get(0).offset().isPresent()) {
+                    if (reply.hasOffsetsCommitted()
+                            && GroupFixtures.offsetOf(reply.getOffsetsCommitted()
+                                            .getOutcomesList()
+                                            .get(0))
+                                    .isPresent()) {
                         acknowledged.merge(partition, offset, Math::max);
                     }
                 });
     }
 
     static long offsetOf(GroupReply.Offsets offsets, PartitionKey partition) {
-        return offsets.offsets().stream()
-                .filter(one -> one.partition().equals(partition))
-                .mapToLong(one -> one.committed().offset())
+        return offsets.getOffsetsList().stream()
+                .filter(one -> GroupMessages.partitionOf(one).equals(partition))
+                .mapToLong(one -> OffsetAndMetadata.of(one).offset())
                 .findFirst()
                 .orElse(0);
     }
@@ -261,8 +268,8 @@ final class SimulatedMembers {
 
     boolean isClassicMember(String id) {
         return logged.group(GROUP).flatMap(ConsumerGroup::classic).stream()
-                .flatMap(classic -> classic.members().stream())
-                .anyMatch(member -> member.id().equals(id));
+                .flatMap(classic -> classic.getMembersList().stream())
+                .anyMatch(member -> member.getId().equals(id));
     }
 
     private Optional<Member> loggedMember(String id) {
@@ -379,7 +386,7 @@ final class SimulatedMembers {
                     ? Optional.empty()
                     : Optional.of(new MemberSettings(
                             Collections.emptySortedSet(), "t.*", "", "", "", SESSION, REBALANCE, Optional.empty()));
-            send(new GroupCommand.Heartbeat(GROUP, memberId, epoch, membership, owned), reply -> {
+            send(GroupFixtures.heartbeat(GROUP, memberId, epoch, membership, owned), reply -> {
                 if (memberId.equals(id) && alive) {
                     whenRunning(() -> onHeartbeatResponse(memberId, number, sent, reply));
                 }
@@ -398,8 +405,8 @@ final class SimulatedMembers {
             if (!memberId.equals(id)) {
                 return;
             }
-            if (reply instanceof GroupReply.Assigned assignment) {
-                boolean isNewEpoch = assignment.memberEpoch() > epoch;
+            if (reply.hasAssigned()) {
+                boolean isNewEpoch = reply.getAssigned().getMemberEpoch() > epoch;
                 if (isNewEpoch && number != lastHeartbeat) {
                     return;
                 }
@@ -408,9 +415,10 @@ final class SimulatedMembers {
                 joined = true;
                 if (isNewEpoch) {
                     rebalances++;
-                    epoch = assignment.memberEpoch();
+                    epoch = reply.getAssigned().getMemberEpoch();
                     applyAssignment(
-                            new TreeSet<>(assignment.assignment()), sent); // sorted, so that runs are deterministic
+                            new TreeSet<>(GroupFixtures.assignment(reply.getAssigned())),
+                            sent); // sorted, so that runs are deterministic
                 }
                 if (hadStopped) {
                     revoking.keySet().forEach(positions::remove);
@@ -419,9 +427,9 @@ final class SimulatedMembers {
                 if (isNewEpoch) {
                     heartbeat();
                 }
-            } else if (reply instanceof GroupReply.Rejected refused && number == lastHeartbeat) {
-                if (refused.error() instanceof ApiError.UnknownMember
-                        || refused.error() instanceof ApiError.FencedMemberEpoch) {
+            } else if (reply.hasRejected() && number == lastHeartbeat) {
+                if (CommonMessages.decode(reply.getRejected()) instanceof ApiError.UnknownMember
+                        || CommonMessages.decode(reply.getRejected()) instanceof ApiError.FencedMemberEpoch) {
                     join();
                 }
             }
@@ -457,13 +465,13 @@ final class SimulatedMembers {
                 return;
             }
             long before = acknowledged.getOrDefault(partition, 0L);
-            send(new GroupCommand.FetchOffsets(GROUP, id, epoch), reply -> {
+            send(GroupFixtures.fetchOffsets(GROUP, id, epoch), reply -> {
                 boolean still = memberId.equals(id)
                         && isRunning()
                         && assigned.contains(partition)
                         && positions.getOrDefault(partition, 0L) == UNKNOWN;
-                if (still && reply instanceof GroupReply.Offsets offsets) {
-                    long offset = offsetOf(offsets, partition);
+                if (still && reply.hasOffsets()) {
+                    long offset = offsetOf(reply.getOffsets(), partition);
                     if (offset < before) {
                         throw new InvariantViolation(
                                 id + " starts " + partition + " at " + offset + ", but " + before + " was committed");
@@ -481,7 +489,7 @@ final class SimulatedMembers {
                 return;
             }
             alive = false;
-            send(new GroupCommand.Leave(GROUP, id, false), reply -> {});
+            send(GroupFixtures.leave(GROUP, id, false), reply -> {});
         }
     }
 
@@ -535,7 +543,8 @@ final class SimulatedMembers {
     /** Returns why the group is not yet stable with every partition being read, or empty if it is. */
     Optional<String> instability(GroupTable table) {
         Optional<ConsumerGroup> group = table.group(GROUP);
-        if (group.filter(known -> known.state() == GroupReply.State.STABLE).isEmpty()) {
+        if (group.filter(known -> known.state() == GroupState.GROUP_STATE_STABLE)
+                .isEmpty()) {
             return Optional.of("not stable: " + group);
         }
         SortedMap<PartitionKey, String> processing = new TreeMap<>();

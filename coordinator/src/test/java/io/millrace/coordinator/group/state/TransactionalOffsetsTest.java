@@ -3,6 +3,8 @@ package io.millrace.coordinator.group.state;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.node.error.ApiError;
 import io.millrace.node.security.Authorizer;
@@ -46,33 +48,35 @@ class TransactionalOffsetsTest {
         return decision.reply();
     }
 
-    private static GroupCommand.Commit commit(String member, long epoch, long offset, boolean allowRewind) {
-        var position = new GroupCommand.PartitionOffset(FIRST, "t", new OffsetAndMetadata(offset, ""));
-        return new GroupCommand.Commit(G, member, epoch, List.of(position), allowRewind);
+    private static GroupCommand commit(String member, long epoch, long offset, boolean allowRewind) {
+        var position = GroupMessages.partitionOffset(FIRST, "t", new OffsetAndMetadata(offset, ""));
+        return GroupFixtures.commit(G, member, epoch, List.of(position), allowRewind);
     }
 
     private GroupReply add(long producerId, long number, long offset) {
-        return handle(new GroupCommand.TransactionalCommit(
+        return handle(GroupFixtures.transactionalCommit(
                 commit("", -1, offset, true), Optional.of(""), producerId, number, false));
     }
 
-    private GroupReply addNative(GroupCommand.Commit commit) {
-        return handle(new GroupCommand.TransactionalCommit(commit, Optional.empty(), 1, 1, false));
+    private GroupReply addNative(GroupCommand commit) {
+        return handle(GroupFixtures.transactionalCommit(commit, Optional.empty(), 1, 1, false));
     }
 
     private void end(long producerId, long number, boolean commit) {
-        assertThat(handle(new GroupCommand.EndTransaction(G, producerId, number, commit)))
-                .isEqualTo(new GroupReply.Done());
+        assertThat(handle(GroupFixtures.endTransaction(G, producerId, number, commit)))
+                .isEqualTo(GroupMessages.DONE);
     }
 
     private void assertOffsets(boolean stable, Long... committed) {
-        var fetched = (GroupReply.Offsets) handle(new GroupCommand.FetchOffsets(G, "", 0));
-        assertThat(fetched.offsets()).map(entry -> entry.committed().offset()).containsExactly(committed);
-        assertThat(fetched.unstable()).isEqualTo(stable ? List.of() : List.of(FIRST));
+        var fetched = GroupFixtures.expect(handle(GroupFixtures.fetchOffsets(G, "", 0)), GroupReply.Offsets.class);
+        assertThat(fetched.getOffsetsList())
+                .map(entry -> OffsetAndMetadata.of(entry).offset())
+                .containsExactly(committed);
+        assertThat(GroupMessages.keys(fetched.getUnstableList())).isEqualTo(stable ? List.of() : List.of(FIRST));
     }
 
     private static void assertRejected(GroupReply reply, Class<? extends ApiError> error) {
-        assertThat(((GroupReply.Rejected) reply).error()).isInstanceOf(error);
+        assertThat(GroupFixtures.errorOf(reply)).isInstanceOf(error);
     }
 
     @Test
@@ -96,7 +100,7 @@ class TransactionalOffsetsTest {
         assertRejected(add(1, 1, 5), ApiError.InvalidTransactionState.class);
         add(1, 2, 5);
         end(1, 2, true);
-        handle(new GroupCommand.Delete(G));
+        handle(GroupFixtures.delete(G));
         assertRejected(add(1, 2, 5), ApiError.InvalidTransactionState.class);
 
         GroupStateMachine machine = load();
@@ -109,8 +113,7 @@ class TransactionalOffsetsTest {
     @Test
     void stableFetchWaitsForAWrite() {
         GroupStateMachine machine = load();
-        assertThat(machine.handle(new GroupCommand.FetchOffsets(G, "", 0, true), 0)
-                        .records())
+        assertThat(machine.handle(GroupFixtures.fetchOffsets(G, "", 0, true), 0).records())
                 .containsExactly(new CoordinatorRecord.Barrier(G));
         assertThat(machine.table().records()).isEmpty();
     }
@@ -130,7 +133,7 @@ class TransactionalOffsetsTest {
         assertOffsets(true, 7L);
 
         add(1, 3, 9);
-        handle(new GroupCommand.KafkaCommit(commit("", -1, 2, true), ""));
+        handle(GroupFixtures.kafkaCommit(commit("", -1, 2, true), ""));
         end(1, 3, true);
         assertOffsets(true, 2L);
     }
@@ -147,7 +150,7 @@ class TransactionalOffsetsTest {
     @Test
     void pendingOffsetsBlockDeletionResetAndExpiry() {
         add(1, 1, 5);
-        assertRejected(handle(new GroupCommand.Delete(G)), ApiError.UnstableOffsets.class);
+        assertRejected(handle(GroupFixtures.delete(G)), ApiError.UnstableOffsets.class);
         assertRejected(handle(commit("", 0, 0, true)), ApiError.UnstableOffsets.class);
         load().expire(2 * WEEK).records().forEach(log::apply);
         assertThat(log.groups()).containsKey(G);
@@ -158,7 +161,7 @@ class TransactionalOffsetsTest {
         add(1, 1, 5);
         log.apply(new CoordinatorRecord.GroupDamaged(G));
         end(2, 1, true);
-        handle(new GroupCommand.Delete(G));
+        handle(GroupFixtures.delete(G));
         assertOffsets(true);
     }
 
@@ -172,34 +175,33 @@ class TransactionalOffsetsTest {
 
     @Test
     void sendersAreCheckedAndARejectedPartitionRejectsAll() {
-        var stranger = new GroupCommand.TransactionalCommit(commit("b", 1, 5, true), Optional.of(""), 1, 1, false);
+        var stranger = GroupFixtures.transactionalCommit(commit("b", 1, 5, true), Optional.of(""), 1, 1, false);
         assertThat(handle(stranger)).isEqualTo(ClassicMembership.status(ClassicError.ILLEGAL_GENERATION));
         var settings = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", 9_000, 9_000, Optional.empty());
-        handle(new GroupCommand.Heartbeat(G, "a", 0, Optional.of(settings), Set.of()));
+        handle(GroupFixtures.heartbeat(G, "a", 0, Optional.of(settings), Set.of()));
 
         assertRejected(handle(stranger), ApiError.UnknownMember.class);
         assertRejected(addNative(commit("", 0, 5, false)), ApiError.GroupNotEmpty.class);
         assertRejected(
-                addNative(new GroupCommand.Commit(G, "a", 1, positions(3, ""), false)),
-                ApiError.PartitionNotOwned.class);
+                addNative(GroupFixtures.commit(G, "a", 1, positions(3, ""), false)), ApiError.PartitionNotOwned.class);
         assertOffsets(true);
-        assertThat(addNative(commit("a", 1, 5, false))).isInstanceOf(GroupReply.OffsetsCommitted.class);
-        assertThat(add(2, 1, 5)).isInstanceOf(GroupReply.OffsetsCommitted.class);
+        assertThat(addNative(commit("a", 1, 5, false))).matches(GroupReply::hasOffsetsCommitted);
+        assertThat(add(2, 1, 5)).matches(GroupReply::hasOffsetsCommitted);
     }
 
     @Test
     void pendingOffsetsFitIntoOneWrite() {
-        var large = new GroupCommand.Commit(G, "", 0, positions(500, "x".repeat(4_000)), false);
-        assertThat(addNative(large)).isInstanceOf(GroupReply.OffsetsCommitted.class);
+        var large = GroupFixtures.commit(G, "", 0, positions(500, "x".repeat(4_000)), false);
+        assertThat(addNative(large)).matches(GroupReply::hasOffsetsCommitted);
         assertRejected(
-                handle(new GroupCommand.TransactionalCommit(large, Optional.empty(), 2, 1, false)),
+                handle(GroupFixtures.transactionalCommit(large, Optional.empty(), 2, 1, false)),
                 ApiError.TransactionLimitReached.class);
     }
 
     private static List<GroupCommand.PartitionOffset> positions(int count, String metadata) {
         return IntStream.range(0, count)
-                .mapToObj(i -> new GroupCommand.PartitionOffset(
-                        new PartitionKey(7, i), "t", new OffsetAndMetadata(1, metadata)))
+                .mapToObj(i ->
+                        GroupMessages.partitionOffset(new PartitionKey(7, i), "t", new OffsetAndMetadata(1, metadata)))
                 .toList();
     }
 }

@@ -9,8 +9,9 @@ import static io.millrace.coordinator.transaction.TransactionMessages.verifyComm
 
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionReply;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.group.state.GroupFixtures;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.coordinator.simulation.SimulatedNetwork;
 import io.millrace.coordinator.simulation.SimulatedNetwork.Delivery;
@@ -137,15 +138,18 @@ final class SimulatedProducer {
     }
 
     private void fetchPosition() {
-        var fetch = new GroupCommand.FetchOffsets(
+        var fetch = GroupFixtures.fetchOffsets(
                 TransactionSimulation.GROUP, "", 0, cluster.bug != TransactionBug.READS_OFFSETS_WHEN_DEPOSED);
         network.<GroupReply>callUntilDone(respond -> cluster.groups.read(fetch, respond), reply -> {
-            GroupReply.Offsets offsets = (GroupReply.Offsets) reply;
-            position = offsets.offsets().stream()
-                    .filter(entry -> entry.partition().equals(input))
-                    .mapToLong(entry -> entry.committed().offset())
+            GroupReply.Offsets offsets = GroupFixtures.expect(reply, GroupReply.Offsets.class);
+            position = offsets.getOffsetsList().stream()
+                    .filter(entry -> GroupMessages.partitionOf(entry).equals(input))
+                    .mapToLong(entry -> OffsetAndMetadata.of(entry).offset())
                     .sum();
-            then(offsets.unstable().contains(input) ? this::fetchPosition : () -> new Transaction().start());
+            then(
+                    GroupMessages.keys(offsets.getUnstableList()).contains(input)
+                            ? this::fetchPosition
+                            : () -> new Transaction().start());
         });
     }
 
@@ -212,16 +216,16 @@ final class SimulatedProducer {
         }
 
         private void sendOffset() {
-            var offset = new GroupCommand.PartitionOffset(
+            var offset = GroupMessages.partitionOffset(
                     input, "input", new OffsetAndMetadata(position + 1, checker.newPart(attempt)));
             boolean isKafka = protocol != Protocol.PLAIN;
-            var commit = new GroupCommand.Commit(
-                    TransactionSimulation.GROUP, "", isKafka ? -1 : 0, List.of(offset), isKafka);
+            var commit =
+                    GroupFixtures.commit(TransactionSimulation.GROUP, "", isKafka ? -1 : 0, List.of(offset), isKafka);
             write(
                     Participants.ofGroup(TransactionSimulation.GROUP),
                     Delivery.REPEATED,
                     (number, respond) -> cluster.commitOffsets(
-                            new GroupCommand.TransactionalCommit(
+                            GroupFixtures.transactionalCommit(
                                     commit,
                                     isKafka ? Optional.of("") : Optional.empty(),
                                     producer.producerId(),

@@ -1,6 +1,7 @@
 package io.millrace.coordinator.transaction.simulation;
 
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.format.GroupReply;
+import io.millrace.coordinator.group.state.GroupMessages;
 import io.millrace.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.protocol.PartitionKey;
 import java.util.ArrayList;
@@ -91,11 +92,15 @@ final class TransactionChecker {
 
     /** Checks that all transactions are atomic. Everything that is committed must have been read. */
     void checkSettled(GroupReply.Offsets offsets) {
-        require(offsets.unstable().isEmpty(), "a transaction hangs in the group", offsets.unstable());
+        require(
+                GroupMessages.keys(offsets.getUnstableList()).isEmpty(),
+                "a transaction hangs in the group",
+                GroupMessages.keys(offsets.getUnstableList()));
         Map<PartitionKey, Long> stored = new HashMap<>();
-        offsets.offsets()
-                .forEach(
-                        entry -> stored.put(entry.partition(), entry.committed().offset()));
+        offsets.getOffsetsList()
+                .forEach(entry -> stored.put(
+                        GroupMessages.partitionOf(entry),
+                        OffsetAndMetadata.of(entry).offset()));
         require(stored.equals(processed), "a committed offset is lost", offsets);
         for (Attempt attempt : attempts) {
             List<String> missing = attempt.parts.stream()

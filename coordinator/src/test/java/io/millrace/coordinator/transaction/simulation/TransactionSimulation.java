@@ -12,11 +12,12 @@ import io.millrace.coordinator.format.StoredTransactionRecord;
 import io.millrace.coordinator.format.TransactionCommand;
 import io.millrace.coordinator.format.TransactionCommand.Participation;
 import io.millrace.coordinator.format.TransactionReply;
+import io.millrace.coordinator.format.GroupCommand;
+import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinator;
 import io.millrace.coordinator.group.assign.AssignorRegistry;
 import io.millrace.coordinator.group.state.CoordinatorRecord;
-import io.millrace.coordinator.group.state.GroupCommand;
-import io.millrace.coordinator.group.state.GroupReply;
+import io.millrace.coordinator.group.state.GroupFixtures;
 import io.millrace.coordinator.group.state.GroupStateMachine;
 import io.millrace.coordinator.runtime.Effect;
 import io.millrace.coordinator.runtime.KeyedRecord;
@@ -117,7 +118,8 @@ final class TransactionSimulation {
         producers.forEach(SimulatedProducer::stop); // most of them leave a transaction open
         network.runFor(RECOVERY_MILLIS);
         partitions.forEach(SimulatedPartition::checkSettled);
-        checker.checkSettled((GroupReply.Offsets) groups.inspect(new GroupCommand.FetchOffsets(GROUP, "", 0)));
+        checker.checkSettled(GroupFixtures.expect(
+                groups.inspect(GroupFixtures.fetchOffsets(GROUP, "", 0)), GroupReply.Offsets.class));
         var listed = transactions.inspect(listIdsCommand("")).getListed();
         checker.require(
                 listed.getTransactionsList().stream().noneMatch(summary -> IN_PROGRESS.contains(summary.getState())),
@@ -188,19 +190,15 @@ final class TransactionSimulation {
     }
 
     /** Sends pending offsets to the group coordinator, and responds with whether it accepted them. */
-    void commitOffsets(GroupCommand.TransactionalCommit request, Consumer<Boolean> respond) {
+    void commitOffsets(GroupCommand request, Consumer<Boolean> respond) {
         groups.handle(request, reply -> {
-            if (reply instanceof GroupReply.Rejected && bug == TransactionBug.ACCEPTS_LATE_OFFSETS) {
-                commitOffsets(
-                        new GroupCommand.TransactionalCommit(
-                                request.commit(),
-                                request.kafkaInstanceId(),
-                                request.producerId(),
-                                request.transactionNumber() + 1,
-                                false),
-                        respond);
+            if (reply.hasRejected() && bug == TransactionBug.ACCEPTS_LATE_OFFSETS) {
+                var next = request.toBuilder();
+                next.getTransactionalCommitBuilder()
+                        .setTransactionNumber(request.getTransactionalCommit().getTransactionNumber() + 1);
+                commitOffsets(next.build(), respond);
             } else {
-                respond.accept(reply instanceof GroupReply.OffsetsCommitted);
+                respond.accept(reply.hasOffsetsCommitted());
             }
         });
     }
@@ -216,10 +214,10 @@ final class TransactionSimulation {
                     });
         } else if (effect instanceof TransactionEffect.GroupMarker write) {
             TransactionMarker marker = write.marker();
-            var end = new GroupCommand.EndTransaction(
+            var end = GroupFixtures.endTransaction(
                     write.group(), marker.producerId(), marker.transactionNumber(), marker.commit());
             network.<GroupReply>callUntilDone(respond -> groups.handle(end, respond), reply -> {
-                checker.require(reply instanceof GroupReply.Done, "a group rejects a marker", reply);
+                checker.require(reply.hasDone(), "a group rejects a marker", reply);
                 onResult.accept(write.result());
             });
         } else if (effect.equals(new TransactionEffect.CountOutcome(Outcome.ABORTED_BY_TIMEOUT))) {
@@ -247,12 +245,13 @@ final class TransactionSimulation {
                                 accepted -> checker.require(!accepted, "a transaction is resolved as an orphan", open));
                     });
         }
-        groups.read(new GroupCommand.ListPending(), reply -> {
-            for (GroupReply.PendingTransaction pending : ((GroupReply.PendingListed) reply).transactions()) {
-                var abort = new GroupCommand.EndTransaction(
-                        GROUP, pending.producerId(), pending.transactionNumber(), false);
+        groups.read(GroupFixtures.listPending(), reply -> {
+            for (GroupReply.PendingTransaction pending :
+                    GroupFixtures.expect(reply, GroupReply.PendingListed.class).getTransactionsList()) {
+                var abort = GroupFixtures.endTransaction(
+                        GROUP, pending.getProducerId(), pending.getTransactionNumber(), false);
                 ifOrphaned(
-                        new ProducerIdentity(pending.producerId(), (short) -1),
+                        new ProducerIdentity(pending.getProducerId(), (short) -1),
                         Participants.ofGroup(GROUP),
                         commit -> groups.handle(abort, done -> {}));
             }

@@ -5,6 +5,7 @@ import static io.millrace.broker.listener.kafka.group.GroupCalls.identity;
 import static io.millrace.broker.listener.kafka.group.GroupCalls.orEmpty;
 import static io.millrace.broker.listener.kafka.group.GroupCalls.orNull;
 
+import com.google.protobuf.ByteString;
 import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.broker.listener.kafka.request.KafkaCalls;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
@@ -12,9 +13,8 @@ import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicCommand.IdSource;
 import io.millrace.coordinator.classic.ClassicError;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.coordinator.classic.ClassicReply;
-import io.millrace.node.capacity.Owner;
-import io.millrace.protocol.Bytes;
 import io.millrace.shaded.kafka.common.message.HeartbeatRequestData;
 import io.millrace.shaded.kafka.common.message.HeartbeatResponseData;
 import io.millrace.shaded.kafka.common.message.JoinGroupRequestData;
@@ -53,45 +53,51 @@ final class ClassicGroupHandlers {
         IdSource source = !data.memberId().isEmpty()
                 ? IdSource.CLIENT
                 : request.version() >= MEMBER_ID_REQUIRED_VERSION ? IdSource.OFFERED : IdSource.GENERATED;
-        ClassicMember member = new ClassicMember(
-                source == IdSource.CLIENT
-                        ? data.memberId()
-                        : ClassicGroupApi.newMemberId(instanceId.isEmpty() ? request.clientId() : instanceId),
-                instanceId,
-                ClassicGroupApi.printable(request.clientId()),
-                "/" + request.clientAddress().getAddress().getHostAddress(),
-                data.sessionTimeoutMs(),
-                data.rebalanceTimeoutMs() > 0 ? data.rebalanceTimeoutMs() : data.sessionTimeoutMs(),
-                data.protocols().stream()
-                        .map(protocol -> new ClassicMember.Protocol(protocol.name(), Bytes.wrap(protocol.metadata())))
-                        .toList(),
-                Owner.NONE);
-        ClassicCommand join = new ClassicCommand.Join(
-                member, source, data.protocolType(), request.version() >= SKIP_ASSIGNMENT_VERSION);
+        ClassicMember member = ClassicMember.newBuilder()
+                .setId(
+                        source == IdSource.CLIENT
+                                ? data.memberId()
+                                : ClassicGroupApi.newMemberId(instanceId.isEmpty() ? request.clientId() : instanceId))
+                .setInstanceId(instanceId)
+                .setClientId(ClassicGroupApi.printable(request.clientId()))
+                .setClientHost("/" + request.clientAddress().getAddress().getHostAddress())
+                .setSessionTimeoutMillis(data.sessionTimeoutMs())
+                .setRebalanceTimeoutMillis(
+                        data.rebalanceTimeoutMs() > 0 ? data.rebalanceTimeoutMs() : data.sessionTimeoutMs())
+                .addAllProtocols(data.protocols().stream()
+                        .map(protocol -> ClassicMember.Protocol.newBuilder()
+                                .setName(protocol.name())
+                                .setMetadata(ByteString.copyFrom(protocol.metadata()))
+                                .build())
+                        .toList())
+                .build();
+        ClassicCommand join = ClassicCommand.newBuilder()
+                .setJoin(ClassicCommand.Join.newBuilder()
+                        .setMember(member)
+                        .setIdSource(source)
+                        .setProtocolType(data.protocolType())
+                        .setCanSkipAssignment(request.version() >= SKIP_ASSIGNMENT_VERSION))
+                .build();
         return send(
-                data.groupId(),
-                join,
-                request,
-                reply -> joined((ClassicReply.Joined) reply),
-                error -> new JoinGroupResponseData()
+                data.groupId(), join, request, reply -> joined(reply.getJoined()), error -> new JoinGroupResponseData()
                         .setErrorCode(error)
-                        .setMemberId(error == Errors.MEMBER_ID_REQUIRED.code() ? member.id() : data.memberId())
+                        .setMemberId(error == Errors.MEMBER_ID_REQUIRED.code() ? member.getId() : data.memberId())
                         .setProtocolName(request.version() >= NULL_PROTOCOL_VERSION ? null : ""));
     }
 
     private static JoinGroupResponseData joined(ClassicReply.Joined joined) {
         return new JoinGroupResponseData()
-                .setGenerationId(joined.generation())
-                .setProtocolType(joined.protocolType())
-                .setProtocolName(joined.protocol())
-                .setLeader(joined.leader())
-                .setMemberId(joined.memberId())
-                .setSkipAssignment(joined.skipAssignment())
-                .setMembers(joined.members().stream()
+                .setGenerationId(joined.getGeneration())
+                .setProtocolType(joined.getProtocolType())
+                .setProtocolName(joined.getProtocol())
+                .setLeader(joined.getLeader())
+                .setMemberId(joined.getMemberId())
+                .setSkipAssignment(joined.getSkipAssignment())
+                .setMembers(joined.getMembersList().stream()
                         .map(member -> new JoinGroupResponseMember()
-                                .setMemberId(member.memberId())
-                                .setGroupInstanceId(orNull(member.instanceId()))
-                                .setMetadata(member.metadata().toByteArray()))
+                                .setMemberId(member.getMemberId())
+                                .setGroupInstanceId(orNull(member.getInstanceId()))
+                                .setMetadata(member.getMetadata().toByteArray()))
                         .toList());
     }
 
@@ -101,32 +107,37 @@ final class ClassicGroupHandlers {
             return CompletableFuture.completedFuture(
                     new SyncGroupResponseData().setErrorCode(Errors.INCONSISTENT_GROUP_PROTOCOL.code()));
         }
-        Map<String, Bytes> assignments = new HashMap<>();
-        data.assignments().forEach(one -> assignments.put(one.memberId(), Bytes.wrap(one.assignment())));
-        ClassicCommand sync = new ClassicCommand.Sync(
-                identity(data.memberId(), data.groupInstanceId()),
-                data.generationId(),
-                orEmpty(data.protocolType()),
-                orEmpty(data.protocolName()),
-                assignments);
+        Map<String, ByteString> assignments = new HashMap<>();
+        data.assignments().forEach(one -> assignments.put(one.memberId(), ByteString.copyFrom(one.assignment())));
+        ClassicCommand sync = ClassicCommand.newBuilder()
+                .setSync(ClassicCommand.Sync.newBuilder()
+                        .setSender(identity(data.memberId(), data.groupInstanceId()))
+                        .setGeneration(data.generationId())
+                        .setProtocolType(orEmpty(data.protocolType()))
+                        .setProtocol(orEmpty(data.protocolName()))
+                        .putAllAssignments(assignments))
+                .build();
         return send(
                 data.groupId(),
                 sync,
                 request,
-                reply -> synced((ClassicReply.Synced) reply),
+                reply -> synced(reply.getSynced()),
                 new SyncGroupResponseData()::setErrorCode);
     }
 
     private static SyncGroupResponseData synced(ClassicReply.Synced synced) {
         return new SyncGroupResponseData()
-                .setProtocolType(synced.protocolType())
-                .setProtocolName(synced.protocol())
-                .setAssignment(synced.assignment().toByteArray());
+                .setProtocolType(synced.getProtocolType())
+                .setProtocolName(synced.getProtocol())
+                .setAssignment(synced.getAssignment().toByteArray());
     }
 
     CompletionStage<HeartbeatResponseData> heartbeat(HeartbeatRequestData data, KafkaRequest request) {
-        ClassicCommand heartbeat =
-                new ClassicCommand.Heartbeat(identity(data.memberId(), data.groupInstanceId()), data.generationId());
+        ClassicCommand heartbeat = ClassicCommand.newBuilder()
+                .setHeartbeat(ClassicCommand.Heartbeat.newBuilder()
+                        .setSender(identity(data.memberId(), data.groupInstanceId()))
+                        .setGeneration(data.generationId()))
+                .build();
         HeartbeatResponseData response = new HeartbeatResponseData();
         return send(data.groupId(), heartbeat, request, reply -> response, response::setErrorCode);
     }
@@ -140,17 +151,17 @@ final class ClassicGroupHandlers {
                 : List.of(identity(data.memberId(), null));
         LeaveGroupResponseData response = new LeaveGroupResponseData();
         Function<ClassicReply, LeaveGroupResponseData> left = reply -> {
-            List<ClassicError> errors = ((ClassicReply.Left) reply).errors();
+            List<ClassicError> errors = reply.getLeft().getErrorsList();
             return isBatch
                     ? response.setMembers(IntStream.range(0, errors.size())
                             .mapToObj(i -> new MemberResponse()
-                                    .setMemberId(members.get(i).memberId())
-                                    .setGroupInstanceId(orNull(members.get(i).instanceId()))
+                                    .setMemberId(members.get(i).getMemberId())
+                                    .setGroupInstanceId(orNull(members.get(i).getInstanceId()))
                                     .setErrorCode(code(errors.get(i))))
                             .toList())
                     : response.setErrorCode(code(errors.get(0)));
         };
-        return send(data.groupId(), new ClassicCommand.Leave(members), request, left, response::setErrorCode);
+        return send(data.groupId(), ClassicMessages.leave(members), request, left, response::setErrorCode);
     }
 
     private <R> CompletionStage<R> send(
@@ -162,8 +173,8 @@ final class ClassicGroupHandlers {
         return KafkaCalls.call(
                 request,
                 () -> api.send(group, command, request.context()),
-                reply -> reply instanceof ClassicReply.Status status && status.error() != ClassicError.NONE
-                        ? onError.apply(code(status.error()))
+                reply -> reply.getStatus() != ClassicError.NONE
+                        ? onError.apply(code(reply.getStatus()))
                         : onSuccess.apply(reply),
                 error -> onError.apply(code(error)));
     }

@@ -10,6 +10,7 @@ import io.millrace.broker.listener.kafka.request.KafkaHandlers;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.broker.listener.kafka.request.TopicIds;
 import io.millrace.node.error.ApiError;
+import io.millrace.protocol.v1.TopicPartitions;
 import io.millrace.shaded.kafka.common.Uuid;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeRequestData;
 import io.millrace.shaded.kafka.common.message.ConsumerGroupDescribeResponseData;
@@ -115,12 +116,12 @@ public final class ConsumerGroupHandlers {
         return byId;
     }
 
-    private ConsumerGroupHeartbeatResponseData.Assignment assignment(List<ConsumerGroupApi.TopicAssignment> topics) {
+    private ConsumerGroupHeartbeatResponseData.Assignment assignment(List<TopicPartitions> topics) {
         return new ConsumerGroupHeartbeatResponseData.Assignment()
                 .setTopicPartitions(topics.stream()
                         .map(topic -> new ConsumerGroupHeartbeatResponseData.TopicPartitions()
-                                .setTopicId(topicIds.toUuid(topic.topicId()))
-                                .setPartitions(topic.partitions()))
+                                .setTopicId(topicIds.toUuid(topic.getTopicId()))
+                                .setPartitions(topic.getPartitionsList()))
                         .toList());
     }
 
@@ -209,14 +210,14 @@ public final class ConsumerGroupHandlers {
                 .setTargetAssignment(described(member.target()));
     }
 
-    private ConsumerGroupDescribeResponseData.Assignment described(List<ConsumerGroupApi.TopicAssignment> topics) {
+    private ConsumerGroupDescribeResponseData.Assignment described(List<TopicPartitions> topics) {
         return new ConsumerGroupDescribeResponseData.Assignment()
                 .setTopicPartitions(topics.stream()
-                        .filter(topic -> !topic.topic().isEmpty())
+                        .filter(topic -> !topic.getTopic().isEmpty())
                         .map(topic -> new ConsumerGroupDescribeResponseData.TopicPartitions()
-                                .setTopicId(topicIds.toUuid(topic.topicId()))
-                                .setTopicName(topic.topic())
-                                .setPartitions(topic.partitions()))
+                                .setTopicId(topicIds.toUuid(topic.getTopicId()))
+                                .setTopicName(topic.getTopic())
+                                .setPartitions(topic.getPartitionsList()))
                         .toList());
     }
 }

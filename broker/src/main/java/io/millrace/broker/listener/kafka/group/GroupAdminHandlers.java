@@ -4,6 +4,7 @@ import static io.millrace.broker.listener.kafka.group.GroupCalls.code;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.call;
 import static io.millrace.broker.listener.kafka.request.KafkaCalls.each;
 
+import com.google.protobuf.ByteString;
 import io.millrace.api.Apis;
 import io.millrace.api.group.ClassicGroupApi;
 import io.millrace.api.group.GroupRequestValidator;
@@ -13,8 +14,8 @@ import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.coordinator.classic.ClassicGroupMetadata;
 import io.millrace.coordinator.classic.ClassicGroupMetadata.Phase;
 import io.millrace.coordinator.classic.ClassicMember;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.node.error.ApiError;
-import io.millrace.protocol.Bytes;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
 import io.millrace.protocol.v1.DeleteGroupRequest;
@@ -116,22 +117,23 @@ final class GroupAdminHandlers {
 
     /** As in Kafka, only a stable group shows its protocol and subscriptions. */
     private static DescribedGroup described(String name, ClassicGroupMetadata group) {
-        boolean stable = group.phase() == Phase.STABLE;
+        boolean stable = group.getPhase() == Phase.STABLE;
         DescribedGroup result = new DescribedGroup()
                 .setGroupId(name)
-                .setGroupState(stateName(group.phase()))
-                .setProtocolType(group.protocolType())
-                .setProtocolData(stable ? group.protocol() : "");
-        for (ClassicMember member : group.members()) {
+                .setGroupState(stateName(group.getPhase()))
+                .setProtocolType(group.getProtocolType())
+                .setProtocolData(stable ? group.getProtocol() : "");
+        for (ClassicMember member : group.getMembersList()) {
             DescribedGroupMember described = new DescribedGroupMember()
-                    .setMemberId(member.id())
-                    .setGroupInstanceId(GroupCalls.orNull(member.instanceId()))
-                    .setClientId(member.clientId())
-                    .setClientHost(member.clientHost())
-                    .setMemberAssignment(group.assignment(member.id()).toByteArray());
+                    .setMemberId(member.getId())
+                    .setGroupInstanceId(GroupCalls.orNull(member.getInstanceId()))
+                    .setClientId(member.getClientId())
+                    .setClientHost(member.getClientHost())
+                    .setMemberAssignment(member.getAssignment().toByteArray());
             if (stable) {
-                described.setMemberMetadata(
-                        member.metadata(group.protocol()).orElse(Bytes.EMPTY).toByteArray());
+                described.setMemberMetadata(ClassicMessages.metadataOf(member, group.getProtocol())
+                        .orElse(ByteString.EMPTY)
+                        .toByteArray());
             }
             result.members().add(described);
         }
@@ -208,6 +210,7 @@ final class GroupAdminHandlers {
             case PREPARING_REBALANCE -> "PreparingRebalance";
             case COMPLETING_REBALANCE -> "CompletingRebalance";
             case STABLE -> "Stable";
+            case UNRECOGNIZED -> "Unknown";
         };
     }
 

@@ -5,6 +5,7 @@ import io.millrace.broker.listener.kafka.request.KafkaErrors;
 import io.millrace.broker.listener.kafka.request.KafkaRequest;
 import io.millrace.coordinator.classic.ClassicCommand;
 import io.millrace.coordinator.classic.ClassicError;
+import io.millrace.coordinator.classic.ClassicMessages;
 import io.millrace.node.error.ApiError;
 import io.millrace.protocol.security.Operation;
 import io.millrace.protocol.security.Resource;
@@ -56,7 +57,7 @@ public final class GroupCalls {
     }
 
     static ClassicCommand.Identity identity(String memberId, @Nullable String instanceId) {
-        return new ClassicCommand.Identity(memberId, orEmpty(instanceId));
+        return ClassicMessages.identity(memberId, orEmpty(instanceId));
     }
 
     static String orEmpty(@Nullable String text) {
