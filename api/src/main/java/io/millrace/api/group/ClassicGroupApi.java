@@ -257,7 +257,7 @@ public final class ClassicGroupApi {
                 group.hasClassic() ? Optional.of(group.getClassic().getPhase()) : Optional.empty());
     }
 
-    /** Describes a classic or native group. As in Kafka, a group with KIP-848 members is unknown. */
+    /** Describes a classic or Millrace group. As in Kafka, a group with KIP-848 members is unknown. */
     public CompletionStage<ClassicGroupMetadata> describe(String group, RequestContext context) {
         access.require(context, Operation.DESCRIBE, Resource.group(group));
         checkGroupOrEmpty(group);

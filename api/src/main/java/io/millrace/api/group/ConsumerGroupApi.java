@@ -75,7 +75,7 @@ public final class ConsumerGroupApi {
     /** The response to a heartbeat. The assignment is absent if the member knows it. */
     public record Renewal(int epoch, int heartbeatIntervalMillis, Optional<List<TopicPartitions>> assignment) {}
 
-    /** A group with server-side assignment, whether its members are Kafka consumers or native ones. */
+    /** A group with server-side assignment, whether its members are Kafka consumers or Millrace ones. */
     public record ConsumerGroupState(int epoch, boolean stable, String assignor, List<MemberState> members) {}
 
     /** A member. Strings that are not set are empty, and so is the name of a deleted topic. */

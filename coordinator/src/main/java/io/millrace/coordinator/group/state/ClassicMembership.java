@@ -129,8 +129,8 @@ final class ClassicMembership {
         return group.getProtocolType().equals(ConsumerProtocol.PROTOCOL_TYPE);
     }
 
-    /** Presents classic members in the form of native ones. Only topics and partitions that exist are included. */
-    static SortedMap<String, Member> asNativeMembers(ClassicGroupMetadata group, TopicsSnapshot topics) {
+    /** Presents classic members as Millrace members. Only topics and partitions that exist are included. */
+    static SortedMap<String, Member> asMillraceMembers(ClassicGroupMetadata group, TopicsSnapshot topics) {
         SortedMap<String, Member> members = new TreeMap<>();
         Set<PartitionKey> assigned = new HashSet<>();
         for (ClassicMember member : group.getMembersList()) {

@@ -18,7 +18,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The members of groups with server-side assignment: their sessions, their assignments and the native protocol.
+ * The members of groups with server-side assignment: their sessions and assignments, and the Millrace group protocol.
  *
  * <p><b>Why two members never process the same partition.</b> A partition is granted only when no member owns it or is
  * still revoking it, and each grant has a higher group epoch. A partition counts as revoked in two cases:

@@ -385,7 +385,7 @@ public final class GroupStateMachine implements CoordinatorStateMachine<GroupCom
 
     private SortedMap<String, Member> membersOf(ConsumerGroup group, Optional<ClassicGroupMetadata> metadata) {
         SortedMap<String, Member> members = new TreeMap<>(group.members());
-        metadata.ifPresent(known -> members.putAll(ClassicMembership.asNativeMembers(known, topics)));
+        metadata.ifPresent(known -> members.putAll(ClassicMembership.asMillraceMembers(known, topics)));
         return members;
     }
 

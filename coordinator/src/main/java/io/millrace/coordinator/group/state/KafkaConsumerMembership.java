@@ -27,7 +27,7 @@ import java.util.TreeSet;
  *       that revocation. An outdated coordinator therefore cannot return a partition that the member has released.
  * </ul>
  *
- * <p>Unlike a native member, a Kafka consumer keeps fetching after it has been removed, until a heartbeat fails. Only
+ * <p>Unlike a Millrace member, a Kafka consumer keeps fetching after it has been removed, until a heartbeat fails. Only
  * its commits are fenced. The two kinds of members therefore cannot share a group.
  */
 final class KafkaConsumerMembership {

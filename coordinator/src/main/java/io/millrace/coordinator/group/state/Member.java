@@ -30,7 +30,7 @@ import java.util.TreeSet;
  * @param revoking the partitions that the member must release before another member gets them, each with the epoch of
  *     its grant
  * @param temporarilyLeft whether this static member has left temporarily; it keeps its target and owns nothing
- * @param kafkaConsumer present if the member uses Kafka's consumer protocol (KIP-848) instead of the native one
+ * @param kafkaConsumer present if the member uses Kafka's consumer protocol (KIP-848) instead of Millrace's
  */
 public record Member(
         MemberSettings settings,

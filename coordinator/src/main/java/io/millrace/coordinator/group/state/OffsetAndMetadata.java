@@ -34,7 +34,7 @@ public record OffsetAndMetadata(long offset, String metadata, int leaderEpoch) {
         return stored.build();
     }
 
-    /** Returns false for a negative offset. Kafka clients can store one, and the native API treats it as absent. */
+    /** Returns false for a negative offset. Kafka clients can store one, and Millrace's API treats it as absent. */
     public boolean isPosition() {
         return offset >= 0;
     }

@@ -38,7 +38,7 @@ final class OffsetCommits {
         transactions.discard(pending -> topics.isDeleted(pending.partition()), decision);
     }
 
-    /** Handles a native commit. A reset, which is a standalone commit that may rewind, waits for open transactions. */
+    /** Handles a Millrace commit. A reset, a standalone commit that may rewind, waits for open transactions. */
     GroupReply commit(GroupCommand.Commit commit, DecisionBuilder decision) {
         GroupTransactions open = table.transactions(commit.getGroup());
         if (commit.getMemberId().isEmpty()
@@ -150,7 +150,7 @@ final class OffsetCommits {
                 .filter(known -> !known.temporarilyLeft());
     }
 
-    /** Returns the check that a partition exists and that a native member has held it since the commit's epoch. */
+    /** Returns the check that a partition exists and a Millrace member has held it since the commit's epoch. */
     private Function<GroupCommand.PartitionOffset, Optional<ApiError>> partitionCheck(GroupCommand.Commit commit) {
         Optional<SortedMap<PartitionKey, Long>> held =
                 member(commit).filter(member -> !member.isKafkaConsumer()).map(Member::heldSince);

@@ -38,7 +38,7 @@ final class TargetAssignmentBuilder {
         List<AssignmentSpec.Member> members = new ArrayList<>();
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         Map<String, Member> all = new TreeMap<>(group.members());
-        group.classic().ifPresent(classic -> ClassicMembership.asNativeMembers(classic, topics)
+        group.classic().ifPresent(classic -> ClassicMembership.asMillraceMembers(classic, topics)
                 .forEach((id, member) -> all.put(CLASSIC_ID_PREFIX + id, member)));
         all.forEach((id, member) -> {
             Set<Long> topicIds = resolveSubscription(member, group.patterns, topics, partitions);

@@ -31,7 +31,7 @@ class GroupSimulationTest {
             GroupSimulation simulation = new GroupSimulation(seed, InjectedBug.NONE, protocol);
             try {
                 // Kafka consumers send more messages, so they need more steps for as many rebalances.
-                simulation.run(protocol == Protocol.NATIVE ? STEPS : STEPS * 3 / 2);
+                simulation.run(protocol == Protocol.MILLRACE ? STEPS : STEPS * 3 / 2);
             } catch (AssertionError | RuntimeException e) {
                 throw new AssertionError("seed " + seed, e);
             }
@@ -49,7 +49,7 @@ class GroupSimulationTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void everyInjectedBugIsDetected(InjectedBug bug) {
-        assertDetected(bug, Protocol.NATIVE);
+        assertDetected(bug, Protocol.MILLRACE);
     }
 
     @ParameterizedTest

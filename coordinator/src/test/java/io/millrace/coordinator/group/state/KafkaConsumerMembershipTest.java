@@ -76,7 +76,7 @@ class KafkaConsumerMembershipTest {
         return handle(GroupFixtures.commit(G, member, epoch, List.of(offset), true));
     }
 
-    private GroupReply joinNatively(String member) {
+    private GroupReply joinAsMillraceMember(String member) {
         var settings = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", SESSION, 1, Optional.empty());
         return handle(GroupFixtures.heartbeat(G, member, 0, Optional.of(settings), Set.of()));
     }
@@ -207,10 +207,10 @@ class KafkaConsumerMembershipTest {
     void groupSwitchesProtocolOnlyWhenEmptyAndKeepsItsOffsets() {
         HeartbeatResponse a = join("a");
         commit("a", a.getMemberEpoch(), GroupFixtures.assignment(a).get(0));
-        assertThat(errorOf(joinNatively("n")).toString()).contains(GroupMessages.PROTOCOL_FIELD);
+        assertThat(errorOf(joinAsMillraceMember("n")).toString()).contains(GroupMessages.PROTOCOL_FIELD);
 
         advance(SESSION);
-        assertThat(joinNatively("n")).matches(GroupReply::hasAssigned);
+        assertThat(joinAsMillraceMember("n")).matches(GroupReply::hasAssigned);
         assertThat(errorOf(send("a", 0, "", Optional.empty())).toString()).contains(GroupMessages.PROTOCOL_FIELD);
         assertThat(log.group(G).orElseThrow().offsets()).hasSize(1);
     }

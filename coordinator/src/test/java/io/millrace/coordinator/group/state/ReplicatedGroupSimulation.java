@@ -58,7 +58,7 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
         this.bug = bug;
         brokers = new SimulatedBrokers<>(seed, BROKERS.size(), Broker::new);
         partition = brokers.bootstrap("groups", BROKERS, Replica::new);
-        members = new SimulatedMembers(this, random, bug, SimulatedMembers.Protocol.NATIVE);
+        members = new SimulatedMembers(this, random, bug, SimulatedMembers.Protocol.MILLRACE);
     }
 
     void run(int events) {

@@ -54,7 +54,7 @@ final class SimulatedMembers {
     }
 
     enum Protocol {
-        NATIVE,
+        MILLRACE,
         KIP_848,
         /** Classic and KIP-848 members. */
         MIXED
@@ -155,7 +155,7 @@ final class SimulatedMembers {
     // Fault injection.
 
     private void addMember() {
-        SimulatedConsumer member = protocol == Protocol.NATIVE
+        SimulatedConsumer member = protocol == Protocol.MILLRACE
                 ? new SimulatedMember()
                 : protocol == Protocol.MIXED && random.nextBoolean()
                         ? new SimulatedClassicConsumer(this, random, "c" + nextMemberId++)

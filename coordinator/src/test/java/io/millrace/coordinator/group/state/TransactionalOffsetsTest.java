@@ -58,7 +58,7 @@ class TransactionalOffsetsTest {
                 commit("", -1, offset, true), Optional.of(""), producerId, number, false));
     }
 
-    private GroupReply addNative(GroupCommand commit) {
+    private GroupReply addMillrace(GroupCommand commit) {
         return handle(GroupFixtures.transactionalCommit(commit, Optional.empty(), 1, 1, false));
     }
 
@@ -139,9 +139,9 @@ class TransactionalOffsetsTest {
     }
 
     @Test
-    void delayedNativeCommitsDoNotLowerAPendingOffset() {
-        addNative(commit("", 0, 9, false));
-        addNative(commit("", 0, 8, false));
+    void delayedMillraceCommitsDoNotLowerAPendingOffset() {
+        addMillrace(commit("", 0, 9, false));
+        addMillrace(commit("", 0, 8, false));
         handle(commit("", 0, 7, false));
         end(1, 1, true);
         assertOffsets(true, 9L);
@@ -181,18 +181,18 @@ class TransactionalOffsetsTest {
         handle(GroupFixtures.heartbeat(G, "a", 0, Optional.of(settings), Set.of()));
 
         assertRejected(handle(stranger), ApiError.UnknownMember.class);
-        assertRejected(addNative(commit("", 0, 5, false)), ApiError.GroupNotEmpty.class);
+        assertRejected(addMillrace(commit("", 0, 5, false)), ApiError.GroupNotEmpty.class);
         assertRejected(
-                addNative(GroupFixtures.commit(G, "a", 1, positions(3, ""), false)), ApiError.PartitionNotOwned.class);
+                addMillrace(GroupFixtures.commit(G, "a", 1, positions(3, ""), false)), ApiError.PartitionNotOwned.class);
         assertOffsets(true);
-        assertThat(addNative(commit("a", 1, 5, false))).matches(GroupReply::hasOffsetsCommitted);
+        assertThat(addMillrace(commit("a", 1, 5, false))).matches(GroupReply::hasOffsetsCommitted);
         assertThat(add(2, 1, 5)).matches(GroupReply::hasOffsetsCommitted);
     }
 
     @Test
     void pendingOffsetsFitIntoOneWrite() {
         var large = GroupFixtures.commit(G, "", 0, positions(500, "x".repeat(4_000)), false);
-        assertThat(addNative(large)).matches(GroupReply::hasOffsetsCommitted);
+        assertThat(addMillrace(large)).matches(GroupReply::hasOffsetsCommitted);
         assertRejected(
                 handle(GroupFixtures.transactionalCommit(large, Optional.empty(), 2, 1, false)),
                 ApiError.TransactionLimitReached.class);
